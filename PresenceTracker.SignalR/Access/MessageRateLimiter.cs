@@ -16,10 +16,10 @@ internal sealed class MessageRateLimiter(PresenceHubOptions options, TimeProvide
     private int _uploads;
 
     /// <exception cref="LimitExceededException">The sender is over its limit.</exception>
-    public void TakeMessage() => Take(_count, 1, "messages", CountOptions);
+    public void TakeMessage(TimeSpan delay = default) => Take(_count, 1, delay, "messages", CountOptions);
 
     /// <inheritdoc cref="TakeMessage"/>
-    public void TakeBytes(int bytes) => Take(_bytes, bytes, "message bytes", BytesOptions);
+    public void TakeBytes(int bytes, TimeSpan delay = default) => Take(_bytes, bytes, delay, "message bytes", BytesOptions);
 
     /// <summary>Counts a request whose body is being read. Call <see cref="EndUpload"/> unless it throws.</summary>
     /// <inheritdoc cref="TakeMessage"/>
@@ -38,11 +38,11 @@ internal sealed class MessageRateLimiter(PresenceHubOptions options, TimeProvide
 
     public void EndUpload() => Interlocked.Decrement(ref _uploads);
 
-    private void Take(TokenBucket bucket, int count, string limit, string optionNames)
+    private void Take(TokenBucket bucket, int count, TimeSpan delay, string limit, string optionNames)
     {
         lock (bucket)
         {
-            if (!bucket.TryTake(time.GetElapsedTime(_began), count))
+            if (!bucket.TryTake(time.GetElapsedTime(_began), count, delay))
                 throw bucket.Exceeded(limit, optionNames);
         }
     }

@@ -18,9 +18,10 @@ internal sealed class TokenBucket(int burst, double perSecond)
 
     /// <param name="now">On a monotonic clock.</param>
     /// <param name="count">A request for more than the burst succeeds if the bucket is full, and makes the balance negative.</param>
-    public bool TryTake(TimeSpan now, int count = 1)
+    /// <param name="delay">How long the server has left requests unread. The tokens of that time are kept in addition to the burst.</param>
+    public bool TryTake(TimeSpan now, int count = 1, TimeSpan delay = default)
     {
-        _tokens = Math.Min(burst, _tokens + ((now - _filledAt).TotalSeconds * perSecond));
+        _tokens = Math.Min(burst + (delay.TotalSeconds * perSecond), _tokens + ((now - _filledAt).TotalSeconds * perSecond));
         _filledAt = now;
         if (_tokens < Math.Min(count, burst))
         {

@@ -17,7 +17,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
         (Registry, Id, Client, Policy) = (registry, id, client, policy);
         Outbox = new Outbox(registry.Options.ConnectionQueueBytesMax, this, Tracker.SystemClock);
         Limits = new SessionLimits(registry.Options, registry.Time);
-        Pacer = new MessagePacer(Tracker.Protection);
+        Pacer = new MessagePacer(Tracker.Protection, registry.Time);
         Driver = new SessionDriver(this, Tracker.SystemClock);
         _expiry = new SessionExpiry(this);
     }

@@ -29,7 +29,7 @@ internal sealed class MessageSend(
         var slot = SlotId.OfTopic(topic);
         session.Pacer.OnMessage();
         if (!session.Client.Credentials.IsBackend)
-            session.Limits.TakeMessage(json.Length);
+            session.Limits.TakeMessage(json.Length, session.Pacer.DelayMax);
         session.Tracker.Settings.CheckTopic(topic);
         session.Tracker.Settings.CheckMessage(name, sender: null, json.Length);
         object? publishing;

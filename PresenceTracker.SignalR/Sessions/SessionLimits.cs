@@ -27,12 +27,12 @@ internal sealed class SessionLimits(PresenceHubOptions options, TimeProvider tim
 
     public void TakeCountedTopics(int count) => Take(ref _countedTopics, "topics in new counts views", CountedTopicsPerCall, count);
 
-    public void TakeMessage(int bytes)
+    public void TakeMessage(int bytes, TimeSpan delay)
     {
         if (_messages is null)
             Interlocked.CompareExchange(ref _messages, new MessageRateLimiter(options, time), null);
-        _messages.TakeMessage();
-        _messages.TakeBytes(bytes);
+        _messages.TakeMessage(delay);
+        _messages.TakeBytes(bytes, delay);
     }
 
     /// <summary>Takes from one of the connection's buckets, without throwing.</summary>

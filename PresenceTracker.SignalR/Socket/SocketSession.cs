@@ -17,6 +17,9 @@ namespace PresenceTracker.SignalR.Socket;
 /// </remarks>
 internal sealed partial class SocketSession : IPresenceClient
 {
+    // Heartbeats wait behind the client's backlog, and phoenix.js closes the socket if one has no reply for 30 s.
+    private const int PacedSecondsMax = 10;
+
     private const string Join = "phx_join";
     private const string Leave = "phx_leave";
 
@@ -97,8 +100,10 @@ internal sealed partial class SocketSession : IPresenceClient
             Session.Start();
             while (await _connection.ReceiveAsync().ConfigureAwait(false) is { } frame)
             {
+                Session.Pacer.OnCall();
                 await DispatchAsync(frame).ConfigureAwait(false);
-                await Session.Pacer.PauseIfDueAsync().ConfigureAwait(false);
+                if (Session.Pacer.BehindFor.TotalSeconds < PacedSecondsMax)
+                    await Session.Pacer.PauseIfDueAsync().ConfigureAwait(false);
 
                 // The state machine would keep the parsed frame alive until the next one arrives.
                 frame = default;

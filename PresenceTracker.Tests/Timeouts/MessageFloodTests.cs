@@ -1,4 +1,5 @@
 using System.Net.WebSockets;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.Timeouts;
 
@@ -63,6 +64,68 @@ public sealed class MessageFloodTests : VirtualNodesTest
         Assert.Equal(Enumerable.Range(0, Backlog), _published);
     }
 
+    [Theory]
+    [InlineData(Sender.Hub)]
+    [InlineData(Sender.Socket)]
+    public async Task Messages_that_pile_up_during_a_pause_are_not_rate_limited_but_a_later_burst_is(Sender kind)
+    {
+        var app = await StartAsync(delay: 0.2, add: services => services.Configure<PresenceHubOptions>(hub => hub.MessagesBurst = 50));
+        using var sender = await JoinAsync(app, kind);
+        await PreloadAsync(sender, kind, perSecond: 400);
+
+        for (var first = 0; first < 200; first += 20)
+            await SendBacklogAsync(sender, kind, first, 20);
+        Resume();
+        await Time.AdvanceAsync(Seconds(20));
+        await SendBacklogAsync(sender, kind, 200, 200);
+
+        Assert.Equal(Enumerable.Range(0, 250), _published);
+    }
+
+    [Fact]
+    public async Task One_hub_call_that_sends_many_messages_is_not_paused()
+    {
+        var app = await StartAsync(delay: 0.2, add: services => services.Configure<HubOptions>(hub => hub.AddFilter(new Repeater())));
+        using var sender = await JoinAsync(app, Sender.Hub);
+        await PreloadAsync(sender, Sender.Hub, perSecond: 400);
+
+        await SendAsync(sender, Call("SendToTopic", Room, "repeated", 1));
+        await Time.AdvanceAsync(Seconds(0.1));
+        var published = _published.Count;
+        Resume();
+
+        Assert.Equal(Backlog, published);
+    }
+
+    [Theory]
+    [InlineData(Sender.Socket, 11, Backlog)]
+    [InlineData(Sender.Socket, 5, 12)]
+    [InlineData(Sender.Hub, 11, 12)]
+    public async Task Only_a_socket_that_risks_its_heartbeat_timeout_catches_up_without_pauses(Sender kind, int seconds, int expected)
+    {
+        var app = await StartAsync(delay: 0.2);
+        using var flooder = await JoinAsync(app, kind);
+        using var other = await JoinAsync(app, Sender.Hub);
+        await PreloadAsync(flooder, kind, perSecond: 400);
+        await SendBacklogAsync(flooder, kind, 0, Backlog);
+        await Time.AdvanceAsync(Seconds(seconds - 3));
+
+        // Keeps the node shedding for three seconds, with batches that are too small to be paused.
+        for (var batch = 0; batch < 200; batch++)
+        {
+            await SendAsync(other, string.Concat(Enumerable.Repeat(Call("SendToTopic", Room, "moved", -1), 5)));
+            await Time.AdvanceAsync(Seconds(0.015));
+        }
+
+        Assert.True(_behindOtherWork.TryDequeue(out var pause));
+        Run(pause);
+        await Time.AdvanceAsync(Seconds(0.1));
+        var published = _published.Count(number => number >= 0);
+        Resume();
+
+        Assert.Equal(expected, published);
+    }
+
     private static void Run(IThreadPoolWorkItem item) => ThreadPool.UnsafeQueueUserWorkItem(item, preferLocal: false);
 
     private static Task SendAsync(WebSocket socket, string text) =>
@@ -125,14 +188,16 @@ public sealed class MessageFloodTests : VirtualNodesTest
         return socket;
     }
 
-    private async Task<HubApp> StartAsync(double delay, bool protects = true)
+    private async Task<HubApp> StartAsync(double delay, bool protects = true, Action<IServiceCollection>? add = null)
     {
         var app = await Runtime.UseAsync(() =>
             StartAppAsync(services =>
+            {
+                add?.Invoke(services);
                 services.Configure<PresenceTrackerOptions>(options =>
                     options.Hocon += protects ? "" : "\npresence.overload-protection = off"
-                )
-            )
+                );
+            })
         );
         var subscribing = app.Tracker.HandlePublicationsAsync(Room, (message, _) =>
         {
@@ -143,5 +208,18 @@ public sealed class MessageFloodTests : VirtualNodesTest
         DisposeAfterTest(await subscribing);
         Runtime.ReadDelay = Seconds(delay);
         return app;
+    }
+
+    private sealed class Repeater : IHubFilter
+    {
+        public async ValueTask<object?> InvokeMethodAsync(
+            HubInvocationContext invocationContext,
+            Func<HubInvocationContext, ValueTask<object?>> next
+        )
+        {
+            for (var sent = 1; sent < Backlog && invocationContext.HubMethodArguments is [_, "repeated", _]; sent++)
+                await next(invocationContext);
+            return await next(invocationContext);
+        }
     }
 }

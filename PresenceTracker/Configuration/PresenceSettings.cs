@@ -330,7 +330,7 @@ public sealed partial class PresenceSettings
     /// </summary>
     public int MessageSendQueueBytesMax { get; }
 
-    /// <summary>Whether an overloaded node sheds frequent updates and rejects new clients. Default: true.</summary>
+    /// <summary>Whether an overloaded node sheds frequent updates, slows message floods and rejects new clients. Default: true.</summary>
     public bool OverloadProtection { get; }
 
     internal bool IsAkkaTlsEnabled { get; private set; }

@@ -4,6 +4,7 @@ using System.Collections.Concurrent;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
@@ -36,6 +37,7 @@ internal sealed class PresenceCallFilter(IServiceProvider services, SignalRInter
     public ValueTask<object?> InvokeMethodAsync(HubInvocationContext invocationContext, HubPipeline next)
     {
         var call = invocationContext;
+        ClientActivity.Current?.Pacer?.OnCall();
         if (call.Context.Features.Get<SocketActivity>() is { } activity && UserSends.IsSend(call.HubMethodName))
             activity.NoteSend();
         if (call.Hub is not PresenceHub)
