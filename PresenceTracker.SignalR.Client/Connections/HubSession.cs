@@ -90,6 +90,13 @@ internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Actio
         }
     }
 
+    /// <summary>Calls back after the delay, unless the session has ended.</summary>
+    public void After(TimeSpan delay, Action elapsed) => loop.After(delay, () =>
+        {
+            if (!_hasEnded)
+                elapsed();
+        });
+
     /// <summary>Calls back if the server responds. It has no timeout.</summary>
     public void Ping(Action responded) => loop.When(transport.InvokeAsync(ProbeMethod, []), error =>
         {

@@ -13,6 +13,7 @@ internal sealed class ListDownloads(ClientLoop loop)
     private const int LossesMax = 3;
 
     private static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ProbedMax = TimeSpan.FromMinutes(2);
 
     // A stuck list ends the connection before a call times out. A call that has no reply for longer hangs on the server.
     private static readonly TimeSpan UnansweredMax = TimeSpan.FromSeconds(33);
@@ -24,30 +25,11 @@ internal sealed class ListDownloads(ClientLoop loop)
     /// <summary>Makes a call after which the server sends the topic's list, unless that list has cost too many connections.</summary>
     public void Request(string topic, HubSession session, Step step, Action<JsonElement> accepted, Action<HubException> rejected)
     {
-        var download = new Download(topic, loop.Now);
-        StopWaiting(topic);
-        _pending.Add(download);
-        session.Invoke(step.Method, step.Arguments, OnAccepted, OnRejected, RejectionOf(topic));
-
-        void OnAccepted(JsonElement reply)
-        {
-            // A starting node holds the list back, and a custom hub may send none. A reply shows that no list blocks the connection.
-            if (_pending.Contains(download))
-                download.ProbeTimer = loop.After(OverdueAfter, () => session.Ping(OnResponded));
-            accepted(reply);
-        }
-
-        void OnResponded()
-        {
-            if (_pending.Contains(download))
-                Forget(topic);
-        }
-
-        void OnRejected(HubException error)
-        {
-            StopWaiting(topic);
-            rejected(error);
-        }
+        // A list's last attempt gets a head start, so that it cannot fail because another list overtakes it.
+        if (_pending.Exists(other => _losses.GetValueOrDefault(other.Topic) == LossesMax - 1))
+            session.After(OverdueAfter, () => Start(topic, session, step, accepted, rejected));
+        else
+            Start(topic, session, step, accepted, rejected);
     }
 
     /// <summary>The list has arrived, or is no longer needed.</summary>
@@ -60,7 +42,7 @@ internal sealed class ListDownloads(ClientLoop loop)
     public void OnSessionEnded()
     {
         // Only one list is at fault. The others, and their replies, were waiting behind it.
-        var overdue = _pending.FindAll(download => loop.Now - download.StartedAt >= OverdueAfter);
+        var overdue = _pending.FindAll(download => loop.Now >= download.OverdueAt);
         var suspect = overdue.Find(download => download.IsAccepted)
             ?? overdue.Find(download => loop.Now - download.StartedAt < UnansweredMax);
         if (suspect is not null)
@@ -76,6 +58,42 @@ internal sealed class ListDownloads(ClientLoop loop)
 
         _pending.ForEach(download => download.ProbeTimer?.Dispose());
         _pending.Clear();
+    }
+
+    private void Start(string topic, HubSession session, Step step, Action<JsonElement> accepted, Action<HubException> rejected)
+    {
+        var download = new Download(topic, loop.Now);
+        StopWaiting(topic);
+        _pending.Add(download);
+        session.Invoke(step.Method, step.Arguments, OnAccepted, OnRejected, RejectionOf(topic));
+
+        void OnAccepted(JsonElement reply)
+        {
+            // A starting or busy node holds the list back, and a custom hub may send none. A reply shows that no list is blocking yet.
+            if (_pending.Contains(download))
+                ProbeLater();
+            accepted(reply);
+        }
+
+        void ProbeLater() => download.ProbeTimer = loop.After(OverdueAfter, () => session.Ping(OnResponded));
+
+        void OnResponded()
+        {
+            if (!_pending.Contains(download))
+                return;
+
+            download.OverdueAt = loop.Now + (2 * OverdueAfter);
+            if (loop.Now - download.StartedAt < ProbedMax)
+                ProbeLater();
+            else
+                Forget(topic);
+        }
+
+        void OnRejected(HubException error)
+        {
+            StopWaiting(topic);
+            rejected(error);
+        }
     }
 
     private HubException? RejectionOf(string topic) =>
@@ -96,7 +114,10 @@ internal sealed class ListDownloads(ClientLoop loop)
     {
         public string Topic => topic;
 
-        public TimeSpan StartedAt => startedAt;
+        public TimeSpan StartedAt { get; } = startedAt;
+
+        /// <summary>When the call, or the next probe after a reply, has waited too long.</summary>
+        public TimeSpan OverdueAt { get; set; } = startedAt + OverdueAfter;
 
         public IDisposable? ProbeTimer { get; set; }
 

@@ -1596,6 +1596,7 @@ var Mover = class {
 
 // src/subscriptions/list-downloads.ts
 var OVERDUE_AFTER_MS = 3e3;
+var PROBED_MS_MAX = 12e4;
 var LOSSES_MAX = 3;
 var UNANSWERED_MS_MAX = 33e3;
 var ListDownloads = class {
@@ -1610,15 +1611,21 @@ var ListDownloads = class {
         { code: "TooLarge" }
       );
     }
-    const download = { startedAt: performance.now(), isAccepted: false };
+    if ([...this.#pending.keys()].some((other) => this.#losses.get(other) === LOSSES_MAX - 1)) {
+      await new Promise((resolve) => setTimeout(resolve, OVERDUE_AFTER_MS));
+      if (session.ended.aborted) {
+        return call();
+      }
+    }
+    const startedAt = performance.now();
+    const download = { startedAt, overdueAt: startedAt + OVERDUE_AFTER_MS, isAccepted: false };
     const isPending = () => this.#pending.get(topic) === download;
     this.#stopWaiting(topic);
     this.#pending.set(topic, download);
     try {
       const result = await call();
       if (isPending()) {
-        const onReply = (error) => isPending() && RefusedError.isAnswer(error, PROBE_METHOD) && this.forget(topic);
-        download.probeTimer = setTimeout(() => void session.hub.invoke(PROBE_METHOD).catch(onReply), OVERDUE_AFTER_MS);
+        this.#probeLater(topic, download, session);
         download.isAccepted = true;
       }
       return result;
@@ -1635,10 +1642,10 @@ var ListDownloads = class {
     this.#losses.delete(topic);
   }
   sessionEnded() {
-    const overdue = [...this.#pending].filter(([, { startedAt, isAccepted }]) => {
-      const waited = performance.now() - startedAt;
-      return waited >= OVERDUE_AFTER_MS && (isAccepted || waited < UNANSWERED_MS_MAX);
-    });
+    const now = performance.now();
+    const overdue = [...this.#pending].filter(
+      ([, { startedAt, overdueAt, isAccepted }]) => now >= overdueAt && (isAccepted || now - startedAt < UNANSWERED_MS_MAX)
+    );
     const [suspect] = overdue.find(([, download]) => download.isAccepted) ?? overdue[0] ?? [];
     if (suspect !== void 0) {
       this.#losses.set(suspect, (this.#losses.get(suspect) ?? 0) + 1);
@@ -1646,6 +1653,21 @@ var ListDownloads = class {
       this.#losses.forEach((losses, topic) => this.#losses.set(topic, Math.min(losses, LOSSES_MAX - 1)));
     }
     this.#pending.forEach((_, topic) => this.#stopWaiting(topic));
+  }
+  /** A starting or busy node holds the list back, and a derived hub may send none. A reply shows that no list is blocking yet. */
+  #probeLater(topic, download, session) {
+    const onReply = (error) => {
+      if (this.#pending.get(topic) !== download || !RefusedError.isAnswer(error, PROBE_METHOD)) {
+        return;
+      }
+      download.overdueAt = performance.now() + 2 * OVERDUE_AFTER_MS;
+      if (performance.now() - download.startedAt < PROBED_MS_MAX) {
+        this.#probeLater(topic, download, session);
+      } else {
+        this.forget(topic);
+      }
+    };
+    download.probeTimer = setTimeout(() => void session.hub.invoke(PROBE_METHOD).catch(onReply), OVERDUE_AFTER_MS);
   }
   #stopWaiting(topic) {
     clearTimeout(this.#pending.get(topic)?.probeTimer);

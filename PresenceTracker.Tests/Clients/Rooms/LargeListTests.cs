@@ -57,6 +57,26 @@ public sealed class LargeListTests
         }
     }
 
+    [Fact]
+    public void A_large_list_that_the_server_first_holds_back_fails_after_three_connections()
+    {
+        var link = new SlowLink(_time);
+
+        var room = Join(link, "held back")[0];
+        _time.Advance(seconds: 600);
+
+        Assert.Equal((Failed, 4), (room.Status, link.Connections));
+    }
+
+    [Fact]
+    public void A_small_room_does_not_fail_because_a_large_list_overtakes_it()
+    {
+        var rooms = Join(new SlowLink(_time) { RepliesFirst = false }, "slow join", "large:1");
+        _time.Advance(seconds: 600);
+
+        Assert.Equal((Active, Failed), (rooms[0].Status, rooms[1].Status));
+    }
+
     private PresenceRoom[] Join(SlowLink link, params string[] topics)
     {
         var client = new PresenceHubClient(link, new() { SynchronizationContext = _time.Context }, _time, new Random(1));
@@ -94,7 +114,8 @@ public sealed class LargeListTests
         public Task<JsonElement> InvokeAsync(string method, object?[] arguments)
         {
             var reply = new TaskCompletionSource<JsonElement>();
-            time.After(TimeSpan.FromSeconds(0.1), () => Respond(method == "Join" ? (string)arguments[0]! : "no list", reply));
+            var topic = method == "Join" ? (string)arguments[0]! : "no list";
+            time.After(TimeSpan.FromSeconds(topic == "slow join" ? 0.5 : 0.1), () => Respond(topic, reply));
             return reply.Task;
         }
 
@@ -104,6 +125,13 @@ public sealed class LargeListTests
         {
             if (_isBlocked || topic == "no reply")
                 return;
+
+            if (topic == "held back")
+            {
+                reply.SetResult(JsonElement.Parse("null"));
+                time.After(TimeSpan.FromSeconds(5), () => Respond("large", new()));
+                return;
+            }
 
             _isBlocked = topic.StartsWith("large", StringComparison.Ordinal) && Connections <= SlowConnections;
             if (RepliesFirst || !_isBlocked)

@@ -12,11 +12,18 @@ class SlowLink extends FakeHub {
   slowConnections = Infinity;
 
   invoke(method, topic) {
-    return method === "Join" ? new Promise(reply => setTimeout(() => this.#respond(topic, reply), 100)) : super.invoke(method);
+    const delay = topic === "slow join" ? 500 : 100;
+    return method === "Join" ? new Promise(reply => setTimeout(() => this.#respond(topic, reply), delay)) : super.invoke(method);
   }
 
   #respond(topic, reply) {
     if (this.isDead || topic === "no reply") return;
+    if (topic === "held back") {
+      reply("ref");
+      setTimeout(() => this.#respond("large", reply), 5000);
+      return;
+    }
+
     this.isDead = topic.startsWith("large") && this.starts <= this.slowConnections;
     if (this.repliesFirst || !this.isDead) reply("ref");
     if (this.isDead) setTimeout(() => this.break(), 11_000);
@@ -43,6 +50,18 @@ for (const repliesFirst of [true, false]) {
     assert.match(rooms[0].error.message, /large:1.*watchPage/);
   });
 }
+
+test("a large list that the server first holds back fails after three connections", async t => {
+  const { wait, link, rooms: [room] } = join(t, ["held back"]);
+  await wait(600_000);
+  assert.deepEqual([room.status, link.starts], ["failed", 4]);
+});
+
+test("a small room does not fail because a large list overtakes it", async t => {
+  const { wait, rooms } = join(t, ["slow join", "large:1"], { repliesFirst: false });
+  await wait(600_000);
+  assert.deepEqual(rooms.map(room => room.status), ["active", "failed"]);
+});
 
 for (const [slowConnections, status] of [[2, "active"], [3, "failed"]]) {
   test(`a room is ${status} after ${slowConnections} lost connections, and gets its list on a later one`, async t => {

@@ -2,6 +2,7 @@ import { RefusedError } from "../common/refused-error.js";
 import { PROBE_METHOD, type Session } from "../connections/session.js";
 
 const OVERDUE_AFTER_MS = 3000;
+const PROBED_MS_MAX = 120_000;
 const LOSSES_MAX = 3;
 
 // A stuck list ends the connection within SignalR's server timeout of 30 s. A call that has no reply for longer hangs on the server.
@@ -9,6 +10,9 @@ const UNANSWERED_MS_MAX = 33_000;
 
 interface Download {
   readonly startedAt: number;
+
+  /** When the call, or the next probe after a reply, has waited too long. */
+  overdueAt: number;
   isAccepted: boolean;
   probeTimer?: ReturnType<typeof setTimeout>;
 }
@@ -32,16 +36,23 @@ export class ListDownloads {
       );
     }
 
-    const download: Download = { startedAt: performance.now(), isAccepted: false };
+    // A list's last attempt gets a head start, so that it cannot fail because another list overtakes it.
+    if ([...this.#pending.keys()].some(other => this.#losses.get(other) === LOSSES_MAX - 1)) {
+      await new Promise(resolve => setTimeout(resolve, OVERDUE_AFTER_MS));
+      if (session.ended.aborted) {
+        return call(); // Rejects, as any call of an ended session does.
+      }
+    }
+
+    const startedAt = performance.now();
+    const download: Download = { startedAt, overdueAt: startedAt + OVERDUE_AFTER_MS, isAccepted: false };
     const isPending = () => this.#pending.get(topic) === download;
     this.#stopWaiting(topic);
     this.#pending.set(topic, download);
     try {
       const result = await call();
       if (isPending()) {
-        // A starting node holds the list back, and a derived hub may send none. A reply shows that no list blocks the connection.
-        const onReply = (error: unknown) => isPending() && RefusedError.isAnswer(error, PROBE_METHOD) && this.forget(topic);
-        download.probeTimer = setTimeout(() => void session.hub.invoke(PROBE_METHOD).catch(onReply), OVERDUE_AFTER_MS);
+        this.#probeLater(topic, download, session);
         download.isAccepted = true;
       }
 
@@ -62,10 +73,10 @@ export class ListDownloads {
   }
 
   sessionEnded(): void {
-    const overdue = [...this.#pending].filter(([, { startedAt, isAccepted }]) => {
-      const waited = performance.now() - startedAt;
-      return waited >= OVERDUE_AFTER_MS && (isAccepted || waited < UNANSWERED_MS_MAX);
-    });
+    const now = performance.now();
+    const overdue = [...this.#pending].filter(
+      ([, { startedAt, overdueAt, isAccepted }]) => now >= overdueAt && (isAccepted || now - startedAt < UNANSWERED_MS_MAX),
+    );
 
     // Only one list is at fault. The others, and their replies, were waiting behind it.
     const [suspect] = overdue.find(([, download]) => download.isAccepted) ?? overdue[0] ?? [];
@@ -77,6 +88,23 @@ export class ListDownloads {
     }
 
     this.#pending.forEach((_, topic) => this.#stopWaiting(topic));
+  }
+
+  /** A starting or busy node holds the list back, and a derived hub may send none. A reply shows that no list is blocking yet. */
+  #probeLater(topic: string, download: Download, session: Session): void {
+    const onReply = (error: unknown) => {
+      if (this.#pending.get(topic) !== download || !RefusedError.isAnswer(error, PROBE_METHOD)) {
+        return;
+      }
+
+      download.overdueAt = performance.now() + 2 * OVERDUE_AFTER_MS;
+      if (performance.now() - download.startedAt < PROBED_MS_MAX) {
+        this.#probeLater(topic, download, session);
+      } else {
+        this.forget(topic);
+      }
+    };
+    download.probeTimer = setTimeout(() => void session.hub.invoke(PROBE_METHOD).catch(onReply), OVERDUE_AFTER_MS);
   }
 
   #stopWaiting(topic: string): void {
