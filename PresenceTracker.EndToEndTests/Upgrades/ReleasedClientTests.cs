@@ -91,7 +91,7 @@ public sealed class ReleasedClientTests : IAsyncLifetime
                 assembly
                     .GetTypes()
                     .Single(type => type.Name == "HubExceptionExtensions")
-                    .GetMethod("GetErrorCode")!
+                    .GetMethod("GetErrorCode", [typeof(HubException)])!
                     .Invoke(null, [refused]);
 
         bool WouldRequestNewToken(HubException refused)
