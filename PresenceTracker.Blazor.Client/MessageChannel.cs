@@ -106,6 +106,6 @@ internal sealed class MessageChannel : IDisposable
         var before = Error;
         Error = _sendError ?? _room.Error;
         if (Error != before && !_isDisposed)
-            _errorChanged();
+            PageUpdates.Run(_errorChanged);
     }
 }

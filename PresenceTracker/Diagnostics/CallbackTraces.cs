@@ -12,7 +12,7 @@ internal static class CallbackTraces
     // A separate source, because one change can cause a call for every client.
     private static readonly ActivitySource Source = new("PresenceTracker.Callbacks");
 
-    /// <returns>The root span, if one is needed. Without it, each span of the application starts a trace.</returns>
+    /// <returns>The root span; null if the connection has no activity and nothing listens.</returns>
     public static Activity? Start(string name)
     {
         if (Activity.Current is not { } connection)
@@ -23,10 +23,12 @@ internal static class CallbackTraces
             ? Source.StartActivity(name, ActivityKind.Internal, parentContext: default, links: [new(connection.Context)])
             : null;
 
-        // An application can keep state such as the tenant in the baggage, so that needs a span even without a listener.
+        // An application can log the trace ID, or read its tenant from the activity, so it gets one even without a listener.
+        call ??= new Activity(name) { ActivityTraceFlags = connection.ActivityTraceFlags }.Start();
+        foreach (var (key, value) in connection.EnumerateTagObjects())
+            call.AddTag(key, value);
         foreach (var (key, value) in connection.Baggage)
         {
-            call ??= new Activity(name) { ActivityTraceFlags = connection.ActivityTraceFlags }.Start();
             if (call.GetBaggageItem(key) is null)
                 call.AddBaggage(key, value);
         }

@@ -105,6 +105,17 @@ public sealed class CallbackTraceTests : WebServerTest
         Assert.Equal("acme", join.Baggage);
     }
 
+    [Fact]
+    public async Task An_authorizer_reads_the_tags_of_its_connection_without_a_listener()
+    {
+        var bob = DisposeAfterTest(await SocketClient.ConnectAsync((await StartAsync()).Url));
+
+        await bob.JoinAsync(Room, """{"key":"bob"}""");
+        await bob.JoinAsync("room:2", """{"key":"bob"}""");
+
+        Assert.Equal(["free", "free"], _calls.Of("join").Select(call => call.Plan));
+    }
+
     private async Task AssertNewTracesAsync(string callback, Func<string, Task> cause)
     {
         foreach (var name in (string[])["first", "second"])
@@ -146,7 +157,7 @@ public sealed class CallbackTraceTests : WebServerTest
             await DisposeAfterTest(new ServerPage(circuit.Services)).RenderAsync(content);
         });
 
-    private sealed record Call(ActivityTraceId Trace, bool HasCulture, string LogScope, string? Baggage);
+    private sealed record Call(ActivityTraceId Trace, bool HasCulture, string LogScope, string? Baggage, string Plan);
 
     /// <summary>Stands in for SignalR's own span, because a listener for that would affect the other tests.</summary>
     private sealed class ConnectedSpan : IHubFilter
@@ -183,7 +194,7 @@ public sealed class CallbackTraceTests : WebServerTest
 
         public async Task OpenAsync(Func<Task> connection)
         {
-            using var span = new Activity("open").Start();
+            using var span = new Activity("open").AddTag("plan", "free").Start();
             if (Baggage is not null)
                 span.AddBaggage("tenant", Baggage);
             using var scope = _scopes.Push("connection");
@@ -194,15 +205,12 @@ public sealed class CallbackTraceTests : WebServerTest
 
         public PresenceAccess Record(string callback)
         {
+            var plan = $"{Activity.Current?.GetTagItem("plan")}";
             using var span = new Activity(callback).Start();
             var scopes = new StringBuilder();
             _scopes.ForEachScope((scope, text) => text.Append(scope), scopes);
-            _calls.Enqueue(
-                (
-                    callback,
-                    new(span.TraceId, ReferenceEquals(CultureInfo.CurrentCulture, Culture), $"{scopes}", span.GetBaggageItem("tenant"))
-                )
-            );
+            var hasCulture = ReferenceEquals(CultureInfo.CurrentCulture, Culture);
+            _calls.Enqueue((callback, new(span.TraceId, hasCulture, $"{scopes}", span.GetBaggageItem("tenant"), plan)));
             return PresenceAccess.Allowed;
         }
 
