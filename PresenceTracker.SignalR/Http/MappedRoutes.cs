@@ -7,8 +7,12 @@ namespace PresenceTracker.SignalR.Http;
 /// <summary>Tells the API's paths from the application's before routing has run. It ignores methods and constraints. Immutable.</summary>
 internal sealed class MappedRoutes
 {
+    // Each possible length of a path base costs a pass over the whole path.
+    private const int PathBaseSegmentsMax = 8;
+
     private readonly TemplateMatcher[] _apiPrefixes;
     private readonly TemplateMatcher[] _applicationRoutes;
+    private readonly TemplateMatcher[] _routesWithoutCatchAll;
 
     public MappedRoutes(IReadOnlyList<Endpoint> endpoints)
     {
@@ -16,6 +20,7 @@ internal sealed class MappedRoutes
         var routes = endpoints.OfType<RouteEndpoint>().ToLookup(PathNamesPolicy.IsApiEndpoint);
         _apiPrefixes = [.. routes[true].Select(route => MatcherOf(PrefixOf(route.RoutePattern)))];
         _applicationRoutes = [.. routes[false].Where(IsSpecific).Select(route => MatcherOf(route.RoutePattern))];
+        _routesWithoutCatchAll = [.. _applicationRoutes.Where(route => !route.Template.Parameters.Any(parameter => parameter.IsCatchAll))];
     }
 
     public IReadOnlyList<Endpoint> Endpoints { get; }
@@ -29,13 +34,12 @@ internal sealed class MappedRoutes
     /// <param name="prefixLength">The number of segments before <c>api</c>, of which any leading ones can be a path base.</param>
     public bool BelongsToApplication(string[] path, int prefixLength)
     {
-        for (var start = 0; start <= prefixLength && !HasApiAt(path[start..prefixLength]); start++)
-        {
-            if (HasApplicationRoute(path[start..]))
-                return true;
-        }
+        var starts = Enumerable.Range(0, Math.Min(prefixLength, PathBaseSegmentsMax) + 1).ToList();
+        var beforeApi = starts.TakeWhile(start => !HasApiAt(path[start..prefixLength])).ToList();
 
-        return _apiPrefixes is [];
+        // A route such as /chat/{**rest} also matches the API below the path base /chat.
+        var routes = beforeApi.Count < starts.Count ? _routesWithoutCatchAll : _applicationRoutes;
+        return _apiPrefixes is [] || beforeApi.Exists(start => Matches(routes, path[start..]));
     }
 
     private static RoutePattern PrefixOf(RoutePattern api) =>

@@ -28,6 +28,9 @@ public sealed class ApplicationRouteTests
     [InlineData("/presence", "/{**rest}", "/alias", 403)]
     [InlineData("/{tenant}", "/api/{**rest}", "/acme", 403)]
     [InlineData("", "/api/{**rest}", "/base", 403)]
+    [InlineData("", "/base/{**rest}", "/base", 403)]
+    [InlineData("", "/{tenant:guid}/api/{**rest}", "/base", 403)]
+    [InlineData("/presence", "/base/{**rest}", "/base/presence", 403)]
     [InlineData("/presence", "/alias/{**rest}", "/alias", 400)]
     public async Task A_name_in_the_query_cannot_bypass_the_applications_middleware(string group, string route, string prefix, int status)
     {
