@@ -24,6 +24,7 @@ public static class PresenceBackplaneExtensions
         HubAdmission.AddTo(builder.Services);
         builder.Services.TryAddSingleton<BackplaneBudget>();
         builder.Services.AddSingleton(typeof(HubLifetimeManager<>), typeof(BackplaneHubLifetimeManager<>));
+        SecondBackplaneNotice.AddTo(builder.Services);
         HubAdmission.ReplaceDefaultHandler(builder.Services);
         return builder;
     }
