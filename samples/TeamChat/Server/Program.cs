@@ -14,7 +14,6 @@ builder.Services.AddSingleton<IPresenceAuthorizer, ChatAuthorizer>();
 builder.Services.AddSingleton(await ChatDatabase.OpenAsync(builder.Configuration.GetRequiredSection("Database").Value!));
 builder.Services.AddPresenceTracker(options => options.Store = new SqliteTrackerStore(presenceFile));
 builder.Services.AddHostedService<SimulatedMembers>();
-builder.Services.AddHealthChecks().AddPresenceTracker();
 builder.AddDemoSignIn();
 
 var app = builder.Build();
@@ -22,5 +21,5 @@ app.UseFileServer();
 app.MapPresenceHub().RequireAuthorization();
 app.MapChatApi().RequireAuthorization();
 app.MapDemoSignIn();
-app.MapHealthChecks("/health/ready");
+app.MapGet("/health/ready", (Tracker tracker) => tracker.WhyNotReady is { } reason ? Results.Text(reason, statusCode: 503) : Results.Ok());
 app.Run();
