@@ -30,6 +30,9 @@ internal sealed class Balancer : IAsyncDisposable
     /// <summary>The delay in each direction.</summary>
     public TimeSpan Latency { get; init; }
 
+    /// <summary>The bandwidth of each connection toward its client; null for no limit.</summary>
+    public int? ReplyBytesPerSecond { get; init; }
+
     /// <summary>The server that gets all new connections, as with sticky sessions; null for round robin.</summary>
     public Uri? Preferred { get; set; }
 
@@ -120,6 +123,8 @@ internal sealed class Balancer : IAsyncDisposable
         for (var tried = 0; tried < _servers.Length; tried++)
         {
             var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+            if (ReplyBytesPerSecond is not null)
+                SmallBufferConnection.Shrink(socket, receiveBufferBytes: 8 * 1024, segmentBytes: 1_400);
             try
             {
                 var server = Preferred ?? _servers[(uint)Interlocked.Increment(ref _next) % _servers.Length];
@@ -146,6 +151,8 @@ internal sealed class Balancer : IAsyncDisposable
                 if (_clientsByServer.ContainsKey(from) ? DropsReplies : DropsRequests)
                     continue;
 
+                if (ReplyBytesPerSecond is { } rate && _clientsByServer.ContainsKey(from))
+                    await Task.Delay(TimeSpan.FromSeconds((double)read / rate));
                 if (Latency == TimeSpan.Zero)
                     await SendAsync(to, buffer.AsMemory(0, read), after: delayed);
                 else

@@ -28,15 +28,8 @@ internal static class SmallBufferConnection
             ConnectCallback = async (context, cancellationToken) =>
             {
                 var address = IPAddress.TryParse(context.DnsEndPoint.Host, out var parsed) ? parsed : IPAddress.Loopback;
-                var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
-                {
-                    ReceiveBufferSize = ReceiveBufferBytes,
-                };
-                if (OperatingSystem.IsLinux())
-                {
-                    socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, TcpMaxSegment, BitConverter.GetBytes(SegmentBytes));
-                }
-
+                var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+                Shrink(socket, ReceiveBufferBytes, SegmentBytes);
                 socket.Bind(
                     new IPEndPoint(address.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, port: 0)
                 );
@@ -46,6 +39,14 @@ internal static class SmallBufferConnection
             },
             ResponseDrainTimeout = TimeSpan.Zero,
         };
+
+    /// <summary>Call it before the socket connects. Loopback's large buffers and segments hide a slow reader from its server.</summary>
+    public static void Shrink(Socket socket, int receiveBufferBytes, int segmentBytes)
+    {
+        socket.ReceiveBufferSize = receiveBufferBytes;
+        if (OperatingSystem.IsLinux())
+            socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, TcpMaxSegment, BitConverter.GetBytes(segmentBytes));
+    }
 
     /// <summary>
     /// Fixes the size of the server's send buffer for these connections. Every operating system would grow it to megabytes, and a large
