@@ -87,7 +87,7 @@ internal static class ScenariosCommand
         var senders = new Option<Senders[]>("--senders")
         {
             Description = "How the clients of the small benchmark send their values. Awaited senders keep one call in flight.",
-            DefaultValueFactory = _ => Enum.GetValues<Senders>(),
+            DefaultValueFactory = _ => [Senders.Metas, Senders.Messages],
             Arity = ArgumentArity.OneOrMore,
             AllowMultipleArgumentsPerToken = true,
         };
