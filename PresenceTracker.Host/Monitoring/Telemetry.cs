@@ -37,6 +37,13 @@ internal sealed class Telemetry(IConfiguration configuration, Uri? collector)
                 "Microsoft.AspNetCore.MemoryPool",
                 "System.Runtime"
             );
+
+            // The SDK allocates 180 KB for the 2,000 series that a metric may have. These metrics have at most five.
+            metrics.AddView(instrument =>
+                instrument is { Meter.Name: "System.Runtime" or "Microsoft.AspNetCore.MemoryPool", Name: not "dotnet.exceptions" }
+                    ? new MetricStreamConfiguration { CardinalityLimit = 20 }
+                    : null
+            );
             metrics.AddPrometheusExporter();
             if (metricsExporter is not null)
                 metrics.AddOtlpExporter(Metrics, metricsExporter);

@@ -18,12 +18,22 @@ internal sealed class HeapPressure(IRuntimeSensor sensor)
     private static readonly TimeSpan CollectionInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan IdleCollectionInterval = TimeSpan.FromMinutes(1);
 
+    private readonly HeapEstimate _estimate = new(sensor);
     private MonotonicTime? _requestedAt;
     private MonotonicTime _confirmedAt;
     private long? _collectionBefore;
     private volatile bool _hasEndpoints;
     private volatile bool _hasNewcomer;
+    private volatile bool _hasOutgrownSample;
+    private long _uncheckedBytesMax = long.MaxValue;
     private HeapState _state;
+
+    /// <summary>Whether new connections have used up the room that the last sample found.</summary>
+    public bool HasOutgrownSample => _hasOutgrownSample;
+
+    /// <summary>Can be called from any thread.</summary>
+    /// <param name="bytes">The estimated memory of a new connection; negative for one that has ended.</param>
+    public void CountConnection(long bytes) => _hasOutgrownSample = _estimate.Add(bytes) > Volatile.Read(ref _uncheckedBytesMax);
 
     /// <summary>Can be called from any thread.</summary>
     public void OnNewcomer() => (_hasEndpoints, _hasNewcomer) = (true, true);
@@ -37,8 +47,11 @@ internal sealed class HeapPressure(IRuntimeSensor sensor)
             _collectionBefore = null;
 
         // While our part is small, a newcomer takes little of what is free, and rejecting it would not save the process.
-        var (limit, retained) = (sensor.HeapLimit, sensor.RetainedBytes);
+        var (limit, retained) = (sensor.HeapLimit, _estimate.Bytes);
         var (free, reserve) = (Math.Max(0, limit - retained), Math.Min(ReserveOf(limit), 2 * ownBytes));
+        var freeMin = reserve * 7 / 8;
+        Volatile.Write(ref _uncheckedBytesMax, limit - freeMin);
+        _hasOutgrownSample = false;
         if (free >= reserve + (_state >= HeapState.Full ? reserve / 8 : 0))
             return _state = HeapState.HasRoom;
 
@@ -47,7 +60,7 @@ internal sealed class HeapPressure(IRuntimeSensor sensor)
             (_state, _confirmedAt) = (HeapState.Full, now);
         else if (_state == HeapState.Full && now - _confirmedAt >= CollectionInterval * gigabytes)
             _state = HeapState.WasFull;
-        else if (_state == HeapState.HasRoom && free < reserve * 7 / 8)
+        else if (_state == HeapState.HasRoom && free < freeMin)
             _state = HeapState.Checking; // A reconnect storm can use up the reserve faster than a slow CPU collects.
 
         var interval = _state switch

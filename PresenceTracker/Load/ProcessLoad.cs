@@ -104,6 +104,8 @@ internal sealed class ProcessLoad
     /// <summary>The earliest sign of load: whether any work is waiting for a thread right now.</summary>
     public bool HasQueuedWork => _sensor.HasQueuedWork;
 
+    private bool IsRoomUncertain => _latest.Heap == HeapState.HasRoom ? _heap.HasOutgrownSample : _latest.NeedsCollection;
+
     /// <summary>Returns a load that never reports a stall or overload.</summary>
     public static ProcessLoad Unsampled(TimeProvider clock) => new(clock, sampler: null, new RuntimeSensor());
 
@@ -113,7 +115,7 @@ internal sealed class ProcessLoad
     /// <summary>Counts the memory of an admitted connection as ours. Dispose the result once, when the connection has ended.</summary>
     public IDisposable CountConnection()
     {
-        Interlocked.Increment(ref _connections);
+        AddConnections(1);
         return new CountedConnection(this);
     }
 
@@ -126,15 +128,26 @@ internal sealed class ProcessLoad
     public async ValueTask<bool> TryAdmitAsync()
     {
         _heap.OnNewcomer();
-        if (_latest.NeedsCollection)
+        var isUncertain = IsRoomUncertain;
+        if (isUncertain)
         {
             var left = Interlocked.Increment(ref _waiting) <= WaitingMax ? WaitMax : TimeSpan.Zero;
-            for (; left > TimeSpan.Zero && _latest.NeedsCollection; left -= SampleInterval)
+            for (; left > TimeSpan.Zero && isUncertain; left -= SampleInterval)
+            {
                 await Task.Delay(SampleInterval, _clock).ConfigureAwait(false);
+                isUncertain = IsRoomUncertain;
+            }
+
             Interlocked.Decrement(ref _waiting);
         }
 
-        return _latest.Heap == HeapState.HasRoom;
+        return !isUncertain && _latest.Heap == HeapState.HasRoom;
+    }
+
+    private void AddConnections(int count)
+    {
+        Interlocked.Add(ref _connections, count);
+        _heap.CountConnection(count * ConnectionBytes);
     }
 
     private long EstimateOwnBytes()
@@ -173,6 +186,6 @@ internal sealed class ProcessLoad
 
     private sealed class CountedConnection(ProcessLoad load) : IDisposable
     {
-        public void Dispose() => Interlocked.Decrement(ref load._connections);
+        public void Dispose() => load.AddConnections(-1);
     }
 }

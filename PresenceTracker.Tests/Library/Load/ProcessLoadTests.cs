@@ -200,6 +200,31 @@ public sealed class ProcessLoadTests
         Assert.Equal((isFull, isFull ? 1 : 0), (Latest.IsFull, _runtime.LastFullCollection));
     }
 
+    [Theory]
+    [InlineData(150, true)]
+    [InlineData(167, false)]
+    public async Task Connections_since_the_last_collection_make_a_newcomer_wait_for_the_next(long liveAfterwards, bool isAdmitted)
+    {
+        (_runtime.HeapLimit, _runtime.LiveBytes) = (200 << 20, 151 << 20);
+        Run(seconds: 0.25);
+        var connections = Enumerable.Range(0, 600).Select(_ => _runtime.Load.CountConnection()).ToList();
+
+        var admitting = _runtime.Load.TryAdmitAsync().AsTask();
+        Run(seconds: 0.25);
+        Assert.Equal((false, 1), (admitting.IsCompleted, _runtime.LastFullCollection));
+        _runtime.LiveBytes = liveAfterwards << 20;
+        await Expect.UntilAsync(IsDecidedAfterOneSample, "the newcomer's result");
+
+        Assert.Equal(isAdmitted, await admitting);
+        connections.ForEach(connection => connection.Dispose());
+
+        bool IsDecidedAfterOneSample()
+        {
+            Run(seconds: 0.25);
+            return admitting.IsCompleted;
+        }
+    }
+
     [Fact]
     public void With_server_GC_a_node_keeps_up_to_two_fifths_of_its_heap_free()
     {
