@@ -83,6 +83,18 @@ public sealed class CallbackTraceTests : WebServerTest
         await AssertNewTracesAsync("render", key => app.Tracker.TrackAsync(Room, key, Owner.Connection(key)));
     }
 
+    [Fact]
+    public async Task A_Blazor_template_shows_an_error_in_its_own_trace()
+    {
+        var app = await StartAsync();
+        await OpenPageAsync(app, new TypingPage(typing => ChatPage.Text($"{_calls.Record(typing.Error is null ? "render" : "error")}")));
+
+        await app.Tracker.BanAsync("bob", TimeSpan.FromHours(1));
+
+        await Expect.UntilAsync(() => _calls.Of("error").Length > 0, "the error to be shown");
+        Assert.NotEqual(Assert.Single(_calls.Of("open")).Trace, _calls.Of("error")[0].Trace);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -172,6 +184,12 @@ public sealed class CallbackTraceTests : WebServerTest
     private sealed class ServerPage(IServiceProvider services) : InteractivePage(services)
     {
         protected override IComponentRenderMode GetComponentRenderMode(IComponent component) => RenderMode.InteractiveServer;
+    }
+
+    private sealed class TypingPage(RenderFragment<PresenceTyping> template) : ComponentBase
+    {
+        protected override void BuildRenderTree(RenderTreeBuilder builder) =>
+            builder.AddContent(0, ChatPage.Component<PresenceTyping>(_ => { }, ("Topic", Room), ("ChildContent", template)));
     }
 
     private sealed class ListPage(RenderFragment<TopicView> template) : ComponentBase
