@@ -17,6 +17,10 @@ internal sealed class UnsentBytesLimit(TcpSocket socket)
     private const int TcpInfo = 11;
     private const int BytesAckedOffset = 120;
 
+    private long _acknowledgedAtSample;
+
+    public bool IsLifted { get; private set; }
+
     /// <summary>Applies the limit to the request's connection.</summary>
     /// <returns>Null if the platform or the server does not allow it, or other requests share the connection.</returns>
     public static UnsentBytesLimit? TryApplyTo(HttpContext context)
@@ -33,12 +37,19 @@ internal sealed class UnsentBytesLimit(TcpSocket socket)
     }
 
     /// <summary>Returns to the system's default. A write that is waiting continues.</summary>
-    public void Lift() => TrySet(0);
+    public void Lift() => IsLifted = TrySet(0);
 
-    public void Restore() => TrySet(BytesMax);
+    public void SampleProgress() => _acknowledgedAtSample = ReadAcknowledgedBytes();
+
+    /// <summary>Applies a lifted limit again if the peer has received anything since <see cref="SampleProgress"/>.</summary>
+    public void RestoreAfterProgress()
+    {
+        if (IsLifted && ReadAcknowledgedBytes() != _acknowledgedAtSample)
+            IsLifted = !TrySet(BytesMax);
+    }
 
     /// <returns>The number of bytes that the peer has acknowledged; zero if that is unknown.</returns>
-    public long ReadAcknowledgedBytes()
+    private long ReadAcknowledgedBytes()
     {
         Span<byte> info = stackalloc byte[BytesAckedOffset + sizeof(long)];
         try

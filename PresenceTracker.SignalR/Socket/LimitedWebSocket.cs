@@ -4,16 +4,19 @@ namespace PresenceTracker.SignalR.Socket;
 
 /// <summary>
 /// Keeps the <see cref="UnsentBytesLimit"/> from causing a send timeout. SignalR allows 10 s for a whole message, which a large one on a
-/// slow link meets only if the system buffers the rest. So the limit is lifted for a message that takes long, and stays lifted if the
-/// client has received nothing meanwhile.
+/// slow link meets only if the system buffers the rest. So the limit is lifted for a message that takes long, and is restored after the
+/// first message at whose end the client is receiving. A client that has stopped reading thus waits for only one lift before it times out.
 /// </summary>
 internal sealed class LimitedWebSocket(WebSocket inner, UnsentBytesLimit limit, TimeProvider time) : WebSocket
 {
     private static readonly TimeSpan LiftAfter = TimeSpan.FromSeconds(4);
 
-    // Set from the first wait of a message until its end.
+    // Data in flight is still acknowledged after a client has stopped reading, so only later acknowledgements count as progress.
+    private static readonly TimeSpan SampleAfter = TimeSpan.FromSeconds(1);
+
+    // Both are set from the first wait of a message until its end.
     private volatile ITimer? _liftTimer;
-    private long _acknowledgedBefore;
+    private ITimer? _sampleTimer;
 
     public override WebSocketCloseStatus? CloseStatus => inner.CloseStatus;
 
@@ -36,11 +39,11 @@ internal sealed class LimitedWebSocket(WebSocket inner, UnsentBytesLimit limit, 
         var sending = inner.SendAsync(buffer, messageType, endOfMessage, cancellationToken);
         if (!sending.IsCompleted && _liftTimer is null)
         {
-            _acknowledgedBefore = limit.ReadAcknowledgedBytes();
+            _sampleTimer = time.CreateTimer(_ => limit.SampleProgress(), state: null, SampleAfter, Timeout.InfiniteTimeSpan);
             _liftTimer = time.CreateTimer(_ => limit.Lift(), state: null, LiftAfter, Timeout.InfiniteTimeSpan);
         }
 
-        return endOfMessage && _liftTimer is not null ? FinishMessageAsync(sending, _liftTimer) : sending;
+        return endOfMessage && (_liftTimer is not null || limit.IsLifted) ? FinishMessageAsync(sending) : sending;
     }
 
     public override Task SendAsync(
@@ -69,16 +72,18 @@ internal sealed class LimitedWebSocket(WebSocket inner, UnsentBytesLimit limit, 
 
     public override void Dispose()
     {
+        _sampleTimer?.Dispose();
         _liftTimer?.Dispose();
         inner.Dispose();
     }
 
-    private async ValueTask FinishMessageAsync(ValueTask sending, ITimer liftTimer)
+    private async ValueTask FinishMessageAsync(ValueTask sending)
     {
         await sending.ConfigureAwait(false);
-        await liftTimer.DisposeAsync().ConfigureAwait(false);
-        _liftTimer = null;
-        if (limit.ReadAcknowledgedBytes() != _acknowledgedBefore)
-            limit.Restore();
+        _sampleTimer?.Dispose();
+        if (_liftTimer is { } liftTimer)
+            await liftTimer.DisposeAsync().ConfigureAwait(false);
+        (_sampleTimer, _liftTimer) = (null, null);
+        limit.RestoreAfterProgress();
     }
 }

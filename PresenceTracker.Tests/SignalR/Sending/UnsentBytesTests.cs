@@ -13,6 +13,11 @@ public sealed class UnsentBytesTests : WebServerTest
     private const int Limit = 16 * 1024;
     private const int NotSentLowWatermark = 25;
 
+    // TCP_INFO, and the positions of tcpi_backoff and tcpi_notsent_bytes.
+    private const int TcpInfo = 11;
+    private const int BackoffOffset = 4;
+    private const int UnsentOffset = 144;
+
     private readonly FakeTimeProvider _time = new();
     private Socket? _latest;
 
@@ -54,12 +59,31 @@ public sealed class UnsentBytesTests : WebServerTest
 
         Assert.True(await slow.ReadUntilAsync("the end"));
         await Expect.UntilAsync(() => ReadLimit() == Limit, "the limit to be restored");
+    }
 
-        bool IsLiftedAfterOneSecond()
+    [LinuxTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_limit_stays_lifted_for_a_stalled_client_until_it_reads_again(bool readsTheStart)
+    {
+        var app = await StartAsync();
+        using var slow = await Listener.OpenAsync(app.Url, Transport.Hub, [Room], hasSmallBuffer: true);
+        _latest!.SendBufferSize = 200_000;
+        await app.Tracker.PublishAsync(Room, "said", new string('x', 20_000) + "the start" + new string('x', 140_000));
+        if (readsTheStart)
         {
-            _time.Advance(TimeSpan.FromSeconds(1));
-            return ReadLimit() == 0;
+            await WindowClosedAsync();
+            Assert.True(await slow.ReadUntilAsync("the start"));
         }
+
+        await WindowClosedAsync();
+        await Expect.UntilAsync(IsLiftedAfterOneSecond, "the limit to be lifted");
+        await app.Tracker.PublishAsync(Room, "said", new string('x', 100_000) + "the end");
+        await Expect.UntilAsync(() => BitConverter.ToInt32(ReadTcpInfo(), UnsentOffset) > 210_000, "the kernel to take both messages");
+
+        Assert.True(await slow.ReadUntilAsync("the end"));
+        await app.Tracker.PublishAsync(Room, "said", "short");
+        await Expect.UntilAsync(() => ReadLimit() == Limit, "the limit to be restored");
     }
 
     [LinuxTheory]
@@ -90,6 +114,22 @@ public sealed class UnsentBytesTests : WebServerTest
 
         Assert.True(await fast.ReadUntilAsync("the end"));
         Assert.True(await slow.ReadUntilAsync("the end"));
+    }
+
+    private bool IsLiftedAfterOneSecond()
+    {
+        _time.Advance(TimeSpan.FromSeconds(1));
+        return ReadLimit() == 0;
+    }
+
+    // The reply to the first window probe can still open the window.
+    private Task WindowClosedAsync() => Expect.UntilAsync(() => ReadTcpInfo()[BackoffOffset] >= 2, "a second window probe");
+
+    private byte[] ReadTcpInfo()
+    {
+        var info = new byte[UnsentOffset + sizeof(int)];
+        _latest!.GetRawSocketOption((int)SocketOptionLevel.Tcp, TcpInfo, info);
+        return info;
     }
 
     private int ReadLimit()
