@@ -25,8 +25,8 @@ internal sealed partial class BacklogWarning(Tracker tracker, ILogger logger)
         3280,
         LogLevel.Warning,
         "Messages for the slow connection {ConnectionId} have waited {Seconds} s. The most frequent is '{Name}' in topic '{Topic}'. "
-            + "If only its latest value matters, add the name to ReplaceableMessages (--hub-replaceable-messages). Otherwise send less, "
-            + "and show large lists one page at a time"
+            + "If only its latest value matters, check that ReplaceableMessages (--hub-replaceable-messages) lists it. If that does not "
+            + "help, send less, and show large lists one page at a time"
     )]
     private partial void LogOldBacklog(string connectionId, int seconds, string name, string topic);
 }
