@@ -52,7 +52,9 @@ public sealed class SlowLinkTests(Chromium chromium, ITestOutputHelper output) :
         );
         await cluster.ReadyAsync();
         await OpenPhonesAsync("direct", plain.Url, Ordinary, Replaceable, MetaRoom);
-        await OpenPhonesAsync("nginx", await StartNginxAsync(folder, plain), Replaceable, MetaRoom);
+
+        // By default, Linux grows nginx's buffers to a size that differs from run to run.
+        await OpenPhonesAsync("nginx", await StartNginxAsync(folder, plain, "sndbuf=32k"), Replaceable, MetaRoom);
         await OpenPhonesAsync("nginx, compressed", await StartNginxAsync(folder, compressing), Ordinary, Replaceable, MetaRoom);
 
         await SendAsync(compressing.Hub);
@@ -64,7 +66,7 @@ public sealed class SlowLinkTests(Chromium chromium, ITestOutputHelper output) :
         // The first phone has no remedy, so its delay keeps growing. Behind nginx, the delay grows until the proxy's buffers are full.
         foreach (var (phone, age) in _phones.Zip(ages).Skip(1))
         {
-            Assert.InRange(age / ages[0], 0, phone.Route == "nginx" ? 0.7 : 0.2);
+            Assert.InRange(age / ages[0], 0, phone.Route == "nginx" ? 0.4 : 0.2);
             await phone.AssertCompleteAsync();
         }
     }
@@ -81,7 +83,7 @@ public sealed class SlowLinkTests(Chromium chromium, ITestOutputHelper output) :
         }
     }
 
-    private async Task<Uri> StartNginxAsync(TestFolder folder, HostProcess host)
+    private async Task<Uri> StartNginxAsync(TestFolder folder, HostProcess host, string listenOptions = "")
     {
         var url = new Uri($"http://127.0.0.1:{FreePorts.Take()}/");
         var file = folder.Write(
@@ -91,7 +93,7 @@ public sealed class SlowLinkTests(Chromium chromium, ITestOutputHelper output) :
             http {
                 access_log off;
                 server {
-                    listen {{url.Authority}};
+                    listen {{url.Authority}} {{listenOptions}};
                     location / {
                         proxy_pass {{host.Origin}};
                         proxy_http_version 1.1;
