@@ -22,13 +22,16 @@ internal static class Releases
 
     public const string Seventh = "0.7.0";
 
+    public const string Eighth = "0.8.0";
+
     /// <summary>Its nodes must be rejected.</summary>
-    public const string BeforePrevious = "0.8.0";
+    public const string BeforePrevious = "0.9.0";
 
     /// <summary>The latest release, which must form one cluster with the current code.</summary>
-    public const string Previous = "0.9.0";
+    public const string Previous = "0.10.0";
 
-    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth, Seventh, BeforePrevious, Previous];
+    public static IReadOnlyList<string> All { get; } =
+    [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, BeforePrevious, Previous];
 
     /// <summary>The releases whose samples are built. That is slow, so only <c>.ci/long</c> builds all of them.</summary>
     public static IReadOnlyList<string> WithSamples { get; } = LongTests.AreOn ? All : [Previous];

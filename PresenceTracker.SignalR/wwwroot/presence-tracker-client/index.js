@@ -3936,7 +3936,7 @@ var ScrollingList = class extends Unproxied {
 };
 
 // <stdin>
-var VERSION = "0.10.0";
+var VERSION = "0.11.0";
 export {
   ConnectionLostError,
   CountsView,
