@@ -9,6 +9,7 @@ return args switch
     ["node"] => await NodeProgram.RunAsync(),
     [NotesProgram.Name, var seed] => await NotesProgram.RunAsync(seed),
     [OrdersProgram.Name, .. var arguments] => await OrdersProgram.RunAsync(arguments),
+    [CheckoutProgram.Name, var writer, .. var arguments] => await CheckoutProgram.RunAsync(writer, arguments),
     [AkkaProgram.Name, var options] => await AkkaProgram.RunAsync(JsonSerializer.Deserialize<AkkaProgramOptions>(options)!),
     [BlockingProgram.Name, var link, var hocon] => await BlockingProgram.RunAsync(link, hocon),
     [CachingProgram.Name, var percent, .. var arguments] => await CachingProgram.RunAsync(int.Parse(percent), arguments),

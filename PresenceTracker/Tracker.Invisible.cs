@@ -124,7 +124,18 @@ public sealed partial class Tracker
     internal Task<TrackResult> TrackOrUpdateAsync(TrackRequest request, CancellationToken cancellationToken = default)
     {
         var (topic, key, owner, meta, leaveGrace) = request;
-        return TrackAsync(topic, key, owner, meta, leaveGrace, orUpdate: true, cancellationToken, request.IsInvisible, request.Attempt);
+        return TrackAsync(
+            topic,
+            key,
+            owner,
+            meta,
+            leaveGrace,
+            orUpdate: true,
+            cancellationToken,
+            request.IsInvisible,
+            request.Attempt,
+            request.CanFailOver
+        );
     }
 
     private IEnumerable<Presence> GetInvisibleByOwner(string owner) =>

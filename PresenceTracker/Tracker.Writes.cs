@@ -317,7 +317,8 @@ public sealed partial class Tracker
         bool orUpdate,
         CancellationToken cancellationToken,
         bool? isInvisible = null,
-        ClientAttempt attempt = default
+        ClientAttempt attempt = default,
+        bool canFailOver = false
     )
     {
         // Not async, to save an allocation and a continuation. Validation errors must still fail the task instead of being thrown.
@@ -325,7 +326,12 @@ public sealed partial class Tracker
         try
         {
             var request = _check.ValidateAndApplyDefaults(
-                new TrackRequest(topic, key, owner, CreateMeta(meta), leaveGrace) { IsInvisible = isInvisible, Attempt = attempt }
+                new TrackRequest(topic, key, owner, CreateMeta(meta), leaveGrace)
+                {
+                    IsInvisible = isInvisible,
+                    Attempt = attempt,
+                    CanFailOver = canFailOver,
+                }
             );
             if (owner.HasEnded)
                 return Task.FromResult(NotTracked);

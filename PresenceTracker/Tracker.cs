@@ -20,7 +20,8 @@ namespace PresenceTracker;
 /// One caller's writes to a key in a topic apply in call order, awaited or not, and also while the node starts. Calls for a lease that
 /// another node holds are exempt.
 /// <para>About 1 second after a host's <c>ApplicationStopping</c>, other nodes stop listing this node's presences. Tracking or updating one
-/// then throws <see cref="TrackerStoppedException"/>, inside an <see cref="OperationCanceledException"/> if the call has a token.</para>
+/// for a connection or an actor then throws <see cref="TrackerStoppedException"/>, inside an <see cref="OperationCanceledException"/> if
+/// the call has a token. A write with a lease succeeds until the host's requests and services have stopped.</para>
 /// </remarks>
 public sealed partial class Tracker
 {

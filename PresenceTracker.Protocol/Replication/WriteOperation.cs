@@ -46,6 +46,9 @@ public abstract record WriteOperation(PresenceId Id)
 
         /// <summary>As <see cref="Presence.Attempt"/>, for a presence that is new.</summary>
         public ClientAttempt Attempt { get; init; }
+
+        /// <summary>Whether the caller is a remote client, which tries another node if this one rejects its lease.</summary>
+        public bool CanFailOver { get; init; }
     }
 
     /// <summary>Renews a lease for another node. Nothing changes if this node does not hold the lease.</summary>

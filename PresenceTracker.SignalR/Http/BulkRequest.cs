@@ -57,7 +57,7 @@ internal sealed class BulkRequest(ApiRequest request, Owner owner, bool isInvisi
             // Validate here, because one oversized meta would make the tracker reject the whole batch.
             tracker.Settings.CheckMeta(meta);
             if (await LeaseEndpoints.HasRoomForAsync(track, tracker).ConfigureAwait(false))
-                _batch.Add(track with { Meta = meta, IsInvisible = isHidden });
+                _batch.Add(track with { Meta = meta, IsInvisible = isHidden, CanFailOver = true });
             else
                 _lackedRoom = true;
         }

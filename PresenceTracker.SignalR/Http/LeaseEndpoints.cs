@@ -27,7 +27,7 @@ internal static class LeaseEndpoints
         var isInvisible =
             QueryParameters.IsSet(invisible, "invisible")
             || await request.Policy.IsInvisibleAsync(caller, topic.Value, key.Value, aborted).ConfigureAwait(false);
-        var track = new TrackRequest(topic.Value, key.Value, leaseOwner, meta) { IsInvisible = isInvisible };
+        var track = new TrackRequest(topic.Value, key.Value, leaseOwner, meta) { IsInvisible = isInvisible, CanFailOver = true };
         if (!await HasRoomForAsync(track, request.Tracker).ConfigureAwait(false))
             Refusal.Full.Throw();
         var result = await request.Tracker.TrackOrUpdateAsync(track, aborted).ConfigureAwait(false);

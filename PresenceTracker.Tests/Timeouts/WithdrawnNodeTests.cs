@@ -14,7 +14,7 @@ public sealed class WithdrawnNodeTests : VirtualHostsTest
     private Tracker Stopping => _host.Tracker;
 
     [Fact]
-    public async Task Every_write_that_no_peer_would_list_fails()
+    public async Task Every_track_and_update_for_a_connection_fails()
     {
         await StartAsync();
         await WithdrawAsync();
@@ -22,15 +22,12 @@ public sealed class WithdrawnNodeTests : VirtualHostsTest
         Func<CancellationToken, Task>[] writes =
         [
             token => Stopping.TrackAsync(Room, "bob", Ann, cancellationToken: token),
-            token => Stopping.TrackAsync(Room, "bot", LongLease, cancellationToken: token),
             token => Stopping.TrackOrUpdateAsync(Room, "ann", Ann, Away, cancellationToken: token),
             token => Stopping.TrackInvisibleAsync(Room, "bob", Ann, cancellationToken: token),
             token => Stopping.TrackManyAsync([new(Room, "bob", Ann, Away), new(Room, "cat", LongLease, Away)], token),
             token => Stopping.UpdateAsync(Room, "ann", Ann, Away, token),
-            token => Stopping.UpdateAsync(Room, "bot", LongLease, Away, token),
             token => Stopping.UpdateAsync(Room, "ann", Ann, _ => Away, token),
             token => Stopping.SetInvisibleAsync(Room, "ann", Ann, isInvisible: true, token),
-            token => Stopping.SetInvisibleAsync(Room, "bot", LongLease, isInvisible: true, token),
         ];
 
         foreach (var write in writes)
@@ -292,7 +289,7 @@ public sealed class WithdrawnNodeTests : VirtualHostsTest
         {
             using var renewals = new PeriodicTimer(Seconds(1), time);
             while (writes && await renewals.WaitForNextTickAsync(stoppingToken))
-                await tracker.TrackAsync(Room, "bot", LongLease, cancellationToken: stoppingToken);
+                await tracker.TrackAsync(Room, "ann", Ann, cancellationToken: stoppingToken);
 
             await using var room = await tracker.SubscribeAsync(Room, stoppingToken);
             await room.Diffs(stoppingToken).CountAsync(stoppingToken);

@@ -1,8 +1,10 @@
+using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Rejects the writes that no peer would list because this node has withdrawn, so that their users move to another node.</summary>
+/// <summary>Rejects writes that no peer would list because this node has withdrawn, so that their users move to another node.</summary>
+/// <remarks>The application's leases are exempt. They are a side effect of more important work, and a failure would move no user.</remarks>
 internal static class WithdrawnWrites
 {
     public static bool Rejects(NodeRuntime runtime, WriteOperation operation) =>
@@ -11,14 +13,14 @@ internal static class WithdrawnWrites
         {
             // A ban also replicates in the ban table, and a reporter's status matters to this node itself.
             { Id.Topic: ReservedTopics.Bans or ReservedTopics.Handlers } => false,
-            WriteOperation.Track => true,
+            WriteOperation.Track track => track.CanFailOver || !IsExempt(runtime, track.Id),
             WriteOperation.Update or WriteOperation.Renew or WriteOperation.SetInvisible => RejectsUpdate(runtime, operation.Id),
             _ => false,
         };
 
-    /// <summary>An update of another node's lease passes, because it is forwarded there.</summary>
     public static bool RejectsUpdate(NodeRuntime runtime, PresenceId id) =>
         runtime.HasWithdrawn
+        && !IsExempt(runtime, id)
         && runtime
             .ViewPairOf(id.Topic)
             .GetByKey(id.Topic, id.Key, id.Owner)
@@ -33,4 +35,7 @@ internal static class WithdrawnWrites
         var stopped = new TrackerStoppedException(TrackerStoppedException.RequestedReason);
         return Task.FromException<T>(cancellationToken.CanBeCanceled ? stopped.ToCancellation() : stopped);
     }
+
+    // Once the actors have ended, a lease write fails in any case. It must then fail like the others.
+    private static bool IsExempt(NodeRuntime runtime, PresenceId id) => Owner.LeaseOwner.IsId(id.Owner) && !runtime.Stopped.IsCompleted;
 }

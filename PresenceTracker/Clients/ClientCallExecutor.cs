@@ -92,5 +92,8 @@ internal sealed class ClientCallExecutor(Tracker tracker)
             Owner.LeaseOwner.Of(call.Id.Owner, call.Duration),
             call.Meta ?? Protocol.Presences.Meta.Empty,
             LeaveGrace: call.Duration
-        );
+        )
+        {
+            CanFailOver = true,
+        };
 }

@@ -17,4 +17,7 @@ public sealed record TrackRequest(string Topic, string Key, Owner Owner, Meta Me
 
     /// <summary>Which connection of a client with an ID tracks the presence. If the owner has a login, its value is used instead.</summary>
     internal ClientAttempt Attempt { get; init; }
+
+    /// <inheritdoc cref="Protocol.Replication.WriteOperation.Track.CanFailOver"/>
+    internal bool CanFailOver { get; init; }
 }
