@@ -227,7 +227,8 @@ public sealed partial class CircuitPresence
 
     // The user is loading another page that will join the topic, or is moving to another node. Blazor retains only 100 disconnected
     // circuits by default, so it closes most of those that a shutdown disconnects.
-    private bool IsExpectedBack(string topic, string key) => _pages.Contains(topic, key) || (Tracker.IsShuttingDown && !Client.IsConnected);
+    private bool IsExpectedBack(string topic, string key) =>
+        _pages.Contains(topic, key) || ((Tracker.Lifecycle.IsDraining || Tracker.Lifecycle.IsClosing) && !Client.IsConnected);
 
     // The holders follow a change of the user one at a time, and the others must not keep the first from joining.
     private Task EndForAllHoldersAsync(string topic, CircuitTopic joined, object first)

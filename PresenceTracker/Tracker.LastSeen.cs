@@ -49,7 +49,7 @@ public sealed partial class Tracker
         const string NotStored = "The nodes have forgotten the last-seen time, but the store has not. Repeat the call later.";
         Settings.CheckKey(key);
         await _shards.GetShardsAsync(cancellationToken).ConfigureAwait(false);
-        _runtime.ThrowIfStopped();
+        Lifecycle.ThrowIfTerminated();
         if (!_runtime.LastSeen.Erase(key))
             throw new NotStoredException(NotStored);
         if (_runtime.Store is { } store && await store.FlushLastSeenAsync(cancellationToken).ConfigureAwait(false) is { } failure)

@@ -33,8 +33,8 @@ public sealed partial class Tracker
         ArgumentOutOfRangeException.ThrowIfLessThan(sessionsMax, 1);
         Settings.CheckKey(key);
         Settings.CheckOwner(owner.Id);
-        _runtime.ThrowIfStopped();
-        if (_runtime.HasWithdrawn)
+        Lifecycle.ThrowIfTerminated();
+        if (Lifecycle.Withdrawn.IsCompleted)
             throw new TrackerStoppedException(TrackerStoppedException.RequestedReason);
         if (owner is not (Owner.ConnectionOwner or Owner.ActorOwner))
             throw new ArgumentException($"The owner '{owner.Id}' cannot log in. Use Owner.Connection or Owner.Actor.", nameof(owner));

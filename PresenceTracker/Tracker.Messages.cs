@@ -86,7 +86,7 @@ public sealed partial class Tracker
     private async Task SendAsync(TopicMessage message)
     {
         await _runtime.Shards.ConfigureAwait(false); // It has completed, and throws if the node never started.
-        _runtime.ThrowIfStopped();
+        Lifecycle.ThrowIfTerminated();
 
         var id = (ulong)Random.Shared.NextInt64(1, long.MaxValue); // Identifies this publication on all nodes. 0 means no ID.
 
@@ -167,7 +167,7 @@ public sealed partial class Tracker
     {
         Settings.CheckTopic(topic);
         await _runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
-        _runtime.ThrowIfStopped();
+        Lifecycle.ThrowIfTerminated();
         var subscription = new MessageSubscription(
             topic,
             _runtime,
@@ -197,7 +197,7 @@ public sealed partial class Tracker
     {
         PresenceSettings.CheckChannel(name);
         await _runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
-        _runtime.ThrowIfStopped();
+        Lifecycle.ThrowIfTerminated();
         return new NodeChannel(name, _runtime, _runtime.Messages, _runtime.ReadDeadline);
     }
 }

@@ -15,9 +15,9 @@ public sealed partial class Tracker
     /// <summary>A sentence that explains why <see cref="IsReady"/> is false, or null if the node is ready.</summary>
     public string? WhyNotReady =>
         IsReady ? null
-        : Terminated.IsCompletedSuccessfully ? $"The node has stopped: {Terminated.Result}."
-        : Withdrawn.IsCompleted ? "The node is stopping, and is waiting for the application's requests and services."
-        : IsDraining ? "The node is stopping, and is draining its connections."
+        : Lifecycle.Terminated.IsCompletedSuccessfully ? $"The node has stopped: {Lifecycle.Terminated.Result}."
+        : Lifecycle.Withdrawn.IsCompleted ? "The node is stopping, and is waiting for the application's requests and services."
+        : Lifecycle.IsDraining ? "The node is stopping, and is draining its connections."
         : Ready.IsCompletedSuccessfully ? "Some topics are unavailable because their shard crashed repeatedly. Restart the node."
         : IsTransportFailing ? $"The node is not connected to {Settings.Transport!.Name}. The node's log has the cause."
         : IsStoreFailing && !_runtime.Bans.Loaded.Task.IsCompleted

@@ -37,7 +37,7 @@ public sealed partial class Tracker
         query.CheckNames(Settings);
         query = query.Resolve(defaults: default);
         await Ready.WaitAsync(cancellationToken).ConfigureAwait(false);
-        _runtime.ThrowIfStopped();
+        Lifecycle.ThrowIfTerminated();
         var subscription = new ViewSubscription(Views, query, _runtime.ReadDeadline);
         await subscription.BeginAsync(cancellationToken).ConfigureAwait(false);
         return subscription;

@@ -303,9 +303,9 @@ public sealed partial class Tracker
 
         // A stopping node's presences end together when it leaves the cluster. Otherwise some nodes would see a client leave before they
         // see it rejoin elsewhere. So the grace is extended while the node moves its clients away (drains), and is not started after that.
-        return HostShutdown is { Started.IsCancellationRequested: true }
+        return Lifecycle.IsClosing
             ? Task.CompletedTask
-            : _shards.ConnectionLostAsync(connectionId, silence, IsDraining ? UntilNodeLeaves : TimeSpan.Zero, cancellationToken);
+            : _shards.ConnectionLostAsync(connectionId, silence, Lifecycle.IsDraining ? UntilNodeLeaves : TimeSpan.Zero, cancellationToken);
     }
 
     private Task<TrackResult> TrackAsync<TMeta>(

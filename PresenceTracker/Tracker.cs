@@ -35,7 +35,6 @@ public sealed partial class Tracker
     private readonly LeaseForwarding _leases;
     private readonly ReauthorizationRequests _reauthorizations;
     private readonly RequestCheck _check;
-    private bool _isLeaving;
 
     internal Tracker(NodeRuntime runtime, IActorRef supervisor)
     {
@@ -60,13 +59,13 @@ public sealed partial class Tracker
     /// the cluster has a different name or shard count, or an incompatible release, and <see cref="AddressTakenException"/> if another
     /// process advertises this node's address.
     /// </remarks>
-    public Task Ready => _runtime.Ready;
+    public Task Ready => Lifecycle.Ready;
 
     /// <summary>
     /// Whether <see cref="Ready"/> has completed, the node is running and not shutting down, and all of its shards are
     /// available. A shard is the part of a node that handles a subset of the topics.
     /// </summary>
-    public bool IsReady => IsInSync && !IsDraining;
+    public bool IsReady => IsInSync && !Lifecycle.IsDraining;
 
     /// <summary>
     /// Completes with the reason when the tracker stops, either through <see cref="LeaveAsync"/> or because of a failure. After that,
@@ -76,13 +75,13 @@ public sealed partial class Tracker
     /// In a host, it completes at most about 4 seconds after <c>ApplicationStopping</c>, so that a loop can wait for it. In that
     /// case, running requests and services can still read the current state, publish, untrack, ban and subscribe briefly.
     /// </remarks>
-    public Task<string> Stopped => _runtime.StoppedForApplication;
+    public Task<string> Stopped => Lifecycle.Stopped;
 
     /// <summary>
     /// Whether the node stopped because of a failure instead of a requested shutdown. The value does not change after <see cref="Stopped"/>
     /// has completed, unless the node fails while it waits for its host to stop.
     /// </summary>
-    public bool HasFailed => _runtime.HasFailed;
+    public bool HasFailed => Lifecycle.HasFailed;
 
     /// <summary>The settings of this node, such as its limits, cluster name and seeds.</summary>
     public PresenceSettings Settings => _runtime.Settings;
@@ -228,11 +227,7 @@ public sealed partial class Tracker
     /// <inheritdoc cref="INodeContext.SystemClock"/>
     internal TimeProvider SystemClock => _runtime.SystemClock;
 
-    /// <summary>Completes just before <see cref="Ready"/>, so that a listener can subscribe without missing any later change.</summary>
-    internal Task Synced => _runtime.Synced;
-
-    /// <summary>Completes when the node's actors have stopped. During host shutdown, <see cref="Stopped"/> can complete earlier.</summary>
-    internal Task<string> Terminated => _runtime.Stopped;
+    internal NodeLifecycle Lifecycle => _runtime.Lifecycle;
 
     internal ProcessLoad Load => _runtime.Load;
 
@@ -243,16 +238,13 @@ public sealed partial class Tracker
 
     internal Diagnostics.BackgroundTasks Background => _runtime.Background;
 
-    /// <summary>Raised before a graceful leave, which waits for the returned tasks.</summary>
-    internal event Func<Task>? Leaving;
-
     /// <summary>
     /// Makes <see cref="Ready"/> wait for the task. If the node is already synced it is too late for that, so the caller waits.
     /// </summary>
     internal async Task DelayReadyAsync(Task started, CancellationToken cancellationToken)
     {
-        _runtime.DelayReady(started);
-        if (Synced.IsCompleted)
+        Lifecycle.DelayReady(started);
+        if (Lifecycle.Synced.IsCompleted)
             await started.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -297,60 +289,4 @@ public sealed partial class Tracker
             }
         }
     }
-
-    /// <summary>
-    /// Leaves the cluster gracefully and stops the tracker. Other nodes remove this node's presences with the reason
-    /// <see cref="LeaveReason.NodeLeft"/>. A presence that has a leave grace (time for its user to reconnect) is removed after that time,
-    /// or within 60 seconds while this node's users are arriving on other nodes. Any other is removed immediately.
-    /// </summary>
-    /// <remarks>After closing the store, waits up to 3 seconds for peers to acknowledge messages and last-seen times.</remarks>
-    public async Task LeaveAsync(CancellationToken cancellationToken = default)
-    {
-        cancellationToken.ThrowIfCancellationRequested();
-        NotifyStopping();
-        if (!Interlocked.Exchange(ref _isLeaving, true) && !Terminated.IsCompleted)
-        {
-            // The handlers go first, because the application can still publish messages while they run.
-            await RaiseAsync(Departing + Leaving).ConfigureAwait(false);
-            if (_runtime.Shards.IsCompleted)
-            {
-                // A message handler that blocks must not prevent the shutdown.
-                var sent = _earlyMessages.FlushAsync().WaitAsync(MessageExchange.Options.DrainWaitMax, SystemClock, CancellationToken.None);
-                await sent.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-
-            await Task.WhenAll(_runtime.Messages.DrainAsync(), _runtime.LastSeen.HandOverAsync(_supervisor)).ConfigureAwait(false);
-            _supervisor.Tell(new MembershipInput.LeaveRequested(), ActorRefs.NoSender);
-        }
-
-        await Task.WhenAll(Terminated, Stopped).WaitAsync(cancellationToken).ConfigureAwait(false);
-    }
-
-    /// <summary>Null if the node does not run in a .NET host.</summary>
-    internal HostShutdown? HostShutdown { get; set; }
-
-    /// <summary>
-    /// Leaves the cluster during host shutdown, after the client connections have closed. Readers get time to be cancelled by the host
-    /// first: see <see cref="ShutdownAwareReads"/>.
-    /// </summary>
-    /// <param name="clock">The host's clock.</param>
-    /// <param name="workEnded">If this takes longer, the node withdraws its presences, and leaves only when it completes.</param>
-    internal async Task LeaveWithHostAsync(TimeProvider clock, Task? workEnded = null)
-    {
-        NotifyStopping();
-        if (!Volatile.Read(ref _isLeaving))
-            _runtime.HostClock ??= clock;
-
-        await (HostShutdown?.CloseServerAsync() ?? Task.CompletedTask).ConfigureAwait(false);
-        if (workEnded is { IsCompleted: false } && !Volatile.Read(ref _isLeaving) && !Terminated.IsCompleted)
-        {
-            await WithdrawAsync().ConfigureAwait(false);
-            await Task.WhenAny(workEnded, Terminated).ConfigureAwait(false);
-        }
-
-        await LeaveAsync(CancellationToken.None).ConfigureAwait(false);
-    }
-
-    private static Task RaiseAsync(Func<Task>? handlers) =>
-        Task.WhenAll(handlers?.GetInvocationList().Cast<Func<Task>>().Select(handler => handler()) ?? []);
 }

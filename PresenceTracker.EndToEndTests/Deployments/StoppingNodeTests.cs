@@ -64,7 +64,7 @@ public sealed class StoppingNodeTests() : HubTest(usesSockets: true)
 
         // This only begins the shutdown. The web server runs until StopAsync is called.
         await Task.Run(lifetime.StopApplication).InTime();
-        await node.Tracker.Withdrawn.InTime();
+        await node.Tracker.Lifecycle.Withdrawn.InTime();
 
         using var late = new TcpClient();
         await Assert.ThrowsAsync<SocketException>(() => late.ConnectAsync(node.Url.Host, node.Url.Port));

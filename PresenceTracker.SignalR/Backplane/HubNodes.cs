@@ -74,7 +74,7 @@ internal sealed partial class HubNodes : IDisposable
         var isSent = await UnlessStoppedAsync(channel => channel.SendAsync(message.ToByteArray(), groups)).ConfigureAwait(false);
 
         // Warn if this node has stopped and other nodes miss the message. Do not throw: hubs send from OnDisconnectedAsync at shutdown.
-        if ((isSent && !Tracker.Terminated.IsCompleted) || Tracker.Nodes.Count <= 1)
+        if ((isSent && !Tracker.Lifecycle.Terminated.IsCompleted) || Tracker.Nodes.Count <= 1)
             return;
 
         Budget.SentAfterStop();

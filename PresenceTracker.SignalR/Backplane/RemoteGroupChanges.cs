@@ -69,7 +69,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes)
     /// <summary>Runs until nothing is pending. <c>Tick</c> drops all changes once no node has been missing for five minutes.</summary>
     private async Task RetryPendingAsync()
     {
-        while (!nodes.Tracker.Terminated.IsCompleted)
+        while (!nodes.Tracker.Lifecycle.Terminated.IsCompleted)
         {
             await Task.Delay(TickInterval, nodes.Time).ConfigureAwait(false);
             IReadOnlyList<StampedGroupChange> due;

@@ -100,7 +100,7 @@ internal sealed class DrainService(
         // Stop listening for new connections only if a drain is configured. Other applications may still serve their routes after SIGTERM.
         var listeners = options.Value.DrainTimeout is null ? null : services.GetService<ListenerFactory>();
         var drain = new Drain(gate, tracker, listeners, timeout, options.Value.DrainClock ?? tracker.SystemClock, logger);
-        tracker.IsDraining = true;
+        tracker.Lifecycle.EnterDraining();
         var running = Task.Run(() => drain.RunAsync(_interrupted.Token), CancellationToken.None);
         tracker.Background.Observe(nameof(Drain), running);
         await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

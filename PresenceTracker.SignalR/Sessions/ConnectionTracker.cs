@@ -53,7 +53,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
 
         // CloseOldest orders a key's connections by a timestamp (login stamp), which must exceed the others. So first catch up with peers.
         if (ClosesOldest)
-            await tracker.Synced.WaitAsync(cancellationToken).ConfigureAwait(false);
+            await tracker.Lifecycle.Synced.WaitAsync(cancellationToken).ConfigureAwait(false);
 
         var (request, closed) = (RequestOf(session, attempt), new HashSet<string>(StringComparer.Ordinal));
         if (hasLimits && session.HasClientId)

@@ -17,8 +17,8 @@ internal sealed class BanCall(NodeRuntime runtime, BanKey key, long until, strin
     {
         cancellationToken.ThrowIfCancellationRequested();
         await runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
-        runtime.ThrowIfStopped();
-        using var stopRegistration = runtime.WhenStopped(cause => _answer.TrySetException(cause));
+        runtime.Lifecycle.ThrowIfTerminated();
+        using var stopRegistration = runtime.WhenTerminated(cause => _answer.TrySetException(cause));
         runtime[Part.Bans].Tell(this, ActorRefs.NoSender);
         await _answer.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
     }

@@ -32,7 +32,7 @@ internal sealed class IdleProbe : INoSerializationVerificationNeeded, Akka.Event
 
     private async Task<long> AskAsync(IActorRef actor, NodeRuntime runtime)
     {
-        using var stopRegistration = runtime.WhenStopped(stopped => _handledCount.TrySetException(stopped));
+        using var stopRegistration = runtime.WhenTerminated(stopped => _handledCount.TrySetException(stopped));
         actor.Tell(this, ActorRefs.NoSender);
         return await _handledCount.Task.ConfigureAwait(false);
     }

@@ -20,19 +20,8 @@ namespace PresenceTracker.Actors;
 internal sealed class NodeRuntime : INodeContext
 {
     private readonly TaskCompletionSource<IReadOnlyList<IActorRef>> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource<string> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource<string> _stoppedForApplication = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly CancellationTokenSource _stopping = new();
-    private readonly CancellationTokenSource _withdrawn = new();
     private readonly DateTimeOffset _createdAt;
     private readonly LogThrottle _rejectionLog;
-
-    // Created once, because every write calls WhenStopped.
-    private readonly Action<object?> _reportStop;
-    private Func<TrackerStoppedException>? _createException;
-    private readonly List<Task> _readyPrerequisites = [];
     private readonly IActorRef[] _parts = [.. Enumerable.Repeat(ActorRefs.Nobody, (int)Part.Shard0)];
     private ImmutableHashSet<int> _shardsDown = [];
 
@@ -46,9 +35,8 @@ internal sealed class NodeRuntime : INodeContext
     {
         (Settings, StartedAs, SystemClock, Clock) = (settings, startedAs, systemClock, clock ?? systemClock);
         _createdAt = systemClock.GetUtcNow();
-        ReadDeadline = new ReadDeadline(systemClock, _withdrawn.Token);
+        Lifecycle = new NodeLifecycle(systemClock);
         Ports = new PeerPorts(systemClock);
-        _reportStop = callback => ((Action<Exception>)callback!)(_createException!());
         LastSeen = new LastSeenTimes(this, settings.LastSeenRetention, store);
         Refs = new RefSource(startedAs.Incarnation.ProcessId);
         Views = [.. Enumerable.Range(0, settings.ShardCount).Select(_ => new ShardView(LastSeen))];
@@ -56,7 +44,7 @@ internal sealed class NodeRuntime : INodeContext
         Logins = new LoginRegistry(this, key => ViewPairs.SelectMany(pair => pair.ListsOf(topic: null, key)));
         Directory = new NodeDirectory(startedAs);
         Metrics = new PresenceMetrics(Directory);
-        Background = new BackgroundTasks(Metrics, () => Events.Log, Stopped, systemClock);
+        Background = new BackgroundTasks(Metrics, () => Events.Log, Terminated, systemClock);
         Messages = new MessageExchange(this, Metrics, settings.MessageSendQueueBytesMax);
         StoreHealth = new StoreHealth(Metrics, systemClock);
         Store = store is null ? null : new NodeStore(store, this, Bans, LastSeen, StoreHealth);
@@ -79,9 +67,11 @@ internal sealed class NodeRuntime : INodeContext
 
     /// <summary>What a new subscription needs to attach to this node.</summary>
     public SubscriptionSource Subscriptions =>
-        new(this[Part.Publisher], Settings.SubscriberQueue, WhenStopped, () => Stopped.IsCompleted, ReadDeadline);
+        new(this[Part.Publisher], Settings.SubscriberQueue, WhenTerminated, () => Terminated.IsCompleted, ReadDeadline);
 
-    public ReadDeadline ReadDeadline { get; }
+    public NodeLifecycle Lifecycle { get; }
+
+    public ReadDeadline ReadDeadline => Lifecycle.ReadDeadline;
 
     /// <summary>The node's id at startup. <c>Directory.Self</c> has the current id, which can differ.</summary>
     public NodeId StartedAs { get; }
@@ -149,27 +139,7 @@ internal sealed class NodeRuntime : INodeContext
     /// <summary>Completes with the shards once this node's identity is confirmed.</summary>
     public Task<IReadOnlyList<IActorRef>> Shards => _started.Task;
 
-    /// <summary>Completes once the node has caught up with its peers. Fails if the node stops first.</summary>
-    public Task Synced => _synced.Task;
-
-    /// <summary>
-    /// Completes once the node is synced and the listeners that must miss nothing have subscribed. Fails if the node stops first.
-    /// </summary>
-    public Task Ready => _ready.Task;
-
-    public Task<string> Stopped => _stopped.Task;
-
-    /// <summary>Completes with <see cref="Stopped"/>, or earlier when the <see cref="ReadDeadline"/> of a withdrawal passes.</summary>
-    public Task<string> StoppedForApplication => Stopped.IsCompleted ? Stopped : _stoppedForApplication.Task;
-
-    public bool HasWithdrawn => _withdrawn.IsCancellationRequested;
-
-    /// <inheritdoc cref="TrackerStoppedException.HostClock"/>
-    /// <remarks>Set before the node leaves.</remarks>
-    public TimeProvider? HostClock { get; set; }
-
-    /// <summary>Whether the node stopped without being asked to. Final once <see cref="Stopped"/> has completed.</summary>
-    public bool HasFailed { get; private set; }
+    public Task<string> Terminated => Lifecycle.Terminated;
 
     public int ShardOf(string topic) => StableHash.ShardOf(topic, Settings.ShardCount);
 
@@ -196,27 +166,14 @@ internal sealed class NodeRuntime : INodeContext
 
     public long EstimatePresenceBytes() => Views.Sum(view => view.EstimatedBytes) + ViewPairs.Sum(pair => pair.Invisible.EstimatedBytes);
 
-    /// <summary>Makes <see cref="Ready"/> wait until the task completes or fails. Has no effect if the node is already synced.</summary>
-    public void DelayReady(Task prerequisite)
-    {
-        lock (_readyPrerequisites)
-            _readyPrerequisites.Add(prerequisite);
-    }
-
-    /// <summary>Completes <see cref="Synced"/> at once, and <see cref="Ready"/> after the tasks that delay it.</summary>
     public async Task BecomeReadyAsync()
     {
-        _synced.TrySetResult();
-        Task prerequisites;
-        lock (_readyPrerequisites)
-            prerequisites = Task.WhenAll(_readyPrerequisites);
-        await prerequisites.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (_ready.TrySetResult())
+        if (await Lifecycle.TryEnterReadyAsync().ConfigureAwait(false))
             PresenceActivities.CaughtUp(_createdAt, Directory.Self.Address);
     }
 
     /// <summary>Whether the node is joined and synced and all its shards work.</summary>
-    public bool IsReady => _ready.Task.IsCompletedSuccessfully && !_stopped.Task.IsCompleted && Volatile.Read(ref _shardsDown).IsEmpty;
+    public bool IsReady => Lifecycle.Ready.IsCompletedSuccessfully && !Terminated.IsCompleted && Volatile.Read(ref _shardsDown).IsEmpty;
 
     public void ShardStaysDown(int shard)
     {
@@ -224,11 +181,11 @@ internal sealed class NodeRuntime : INodeContext
         Metrics.ShardStaysDown(shard);
     }
 
-    /// <returns>Null unless the node has stopped or the topic's shard is permanently down.</returns>
+    /// <returns>Null unless the node has terminated or the topic's shard is permanently down.</returns>
     public Exception? FailureOf(string topic)
     {
-        if (_stopped.Task.IsCompleted)
-            return _createException!();
+        if (Terminated.IsCompleted)
+            return Lifecycle.CreateException();
 
         var shard = ShardOf(topic);
         return Volatile.Read(ref _shardsDown).Contains(shard) ? new ShardUnavailableException(shard, cause: null) : null;
@@ -242,66 +199,27 @@ internal sealed class NodeRuntime : INodeContext
         return error;
     }
 
-    public void TellUnlessStopped(Part part, object message)
+    public void TellUnlessTerminated(Part part, object message)
     {
-        if (!Stopped.IsCompleted)
+        if (!Terminated.IsCompleted)
             this[part].Tell(message, ActorRefs.NoSender);
     }
 
-    public void OnWithdrawn()
-    {
-        Store?.OnWithdrawn();
-        _withdrawn.Cancel();
-        _ = EndApplicationWaitsAsync();
-
-        async Task EndApplicationWaitsAsync()
-        {
-            await Task.Delay(ReadDeadline.Grace, SystemClock).ConfigureAwait(false);
-            FailReady(new TrackerStoppedException(TrackerStoppedException.RequestedReason));
-            _stoppedForApplication.TrySetResult(TrackerStoppedException.RequestedReason);
-        }
-    }
-
-    public CancellationTokenRegistration WhenStopped(Action<Exception> callback) => _stopping.Token.UnsafeRegister(_reportStop, callback);
-
-    /// <exception cref="TrackerStoppedException">The node has stopped.</exception>
-    public void ThrowIfStopped()
-    {
-        if (_stopped.Task.IsCompleted)
-            throw _createException!();
-    }
+    public CancellationTokenRegistration WhenTerminated(Action<Exception> callback) => Lifecycle.WhenTerminated(callback);
 
     /// <summary>
-    /// Records that the node has stopped, and fails all pending calls. Only the first call counts: a crashed supervisor reports the
+    /// Records that the actors have ended, and fails all pending calls. Only the first call counts: a crashed supervisor reports the
     /// reason, and the instance that Akka.NET starts in its place then stops without knowing it.
     /// </summary>
-    /// <param name="createException">
-    /// Null for a requested shutdown. Each caller gets a new exception, because a rethrown one accumulates stack traces.
-    /// </param>
-    public void MarkStopped(Func<TrackerStoppedException>? createException)
+    /// <param name="createFailure">Null for a requested shutdown.</param>
+    public void OnTerminated(Func<TrackerStoppedException>? createFailure)
     {
-        if (_stopped.Task.IsCompleted)
+        if (Terminated.IsCompleted)
             return;
 
-        HasFailed = createException is not null;
-        _createException = createException ?? (() => new(TrackerStoppedException.RequestedReason) { HostClock = HostClock });
-        var exception = _createException();
-        _started.TrySetException(exception);
-        _synced.TrySetException(exception);
-        FailReady(exception);
-
-        // Marks the exceptions as observed, because these tasks may never be awaited. Awaiting them still throws.
-        _ = _started.Task.Exception;
-        _ = _synced.Task.Exception;
-        _stopped.TrySetResult(exception.Reason);
-        _stoppedForApplication.TrySetResult(exception.Reason);
-        _stopping.Cancel();
+        Lifecycle.EnterTerminated(createFailure);
+        _started.TrySetException(Lifecycle.CreateException());
+        _ = _started.Task.Exception; // Marks it as observed, because the task may never be awaited.
         Metrics.Dispose();
-    }
-
-    private void FailReady(Exception cause)
-    {
-        _ready.TrySetException(cause);
-        _ = _ready.Task.Exception;
     }
 }

@@ -62,7 +62,7 @@ internal sealed class PresenceSupervisor(NodeRuntime runtime, ImmutableArray<IDi
 
     protected override void PostRestart(Exception reason) => Context.Stop(Self);
 
-    protected override void PostStop() => Runtime.MarkStopped(_createStopException);
+    protected override void PostStop() => Runtime.OnTerminated(_createStopException);
 
     protected override SupervisorStrategy SupervisorStrategy() =>
         new OneForOneStrategy(exception =>

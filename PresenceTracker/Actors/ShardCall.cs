@@ -21,8 +21,8 @@ internal sealed class ShardCall<T>(ImmutableArray<WriteOperation> operations, Fu
     /// <param name="mayLendThread">False if the caller holds a lock, or has more calls to send.</param>
     public Task<T> AskAsync(IActorRef shard, NodeRuntime runtime, bool mayLendThread = false)
     {
-        _stopRegistration = runtime.WhenStopped(fault => _answer.TrySetException(fault));
-        if (!runtime.Stopped.IsCompleted)
+        _stopRegistration = runtime.WhenTerminated(fault => _answer.TrySetException(fault));
+        if (!runtime.Terminated.IsCompleted)
             Tell(shard, mayLendThread);
         return _answer.Task;
     }

@@ -61,7 +61,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     /// <summary>Sends each shard the operations for its topics, in batches.</summary>
     /// <returns>The results in the order of the operations. If several shards fail, the caller gets the lowest shard's error.</returns>
     public Task<IReadOnlyList<TrackResult>> WriteAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken) =>
-        runtime.HasWithdrawn && operations.Any(operation => WithdrawnWrites.Rejects(runtime, operation))
+        runtime.Lifecycle.Withdrawn.IsCompleted && operations.Any(operation => WithdrawnWrites.Rejects(runtime, operation))
             ? WithdrawnWrites.FailAsync<IReadOnlyList<TrackResult>>(cancellationToken)
             : RunWhenStartedAsync(
                 () => _keys.SendTogetherAsync(operations.Select(operation => operation.Id), () => WriteBatchesAsync(operations)),
@@ -113,7 +113,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     /// <inheritdoc cref="ReplicationInput.ClientsWaiting"/>
     public void ReportClientsWaiting()
     {
-        if (!runtime.Shards.IsCompletedSuccessfully || runtime.Stopped.IsCompleted)
+        if (!runtime.Shards.IsCompletedSuccessfully || runtime.Terminated.IsCompleted)
             return;
 
         foreach (var shard in runtime.Shards.Result)
@@ -199,7 +199,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         async Task<int> TellAsync(List<int> shards, Predicate<PresenceId> appliesTo)
         {
             var counts = shards.ConvertAll(_ => new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously));
-            using var stopRegistration = runtime.WhenStopped(fault => counts.ForEach(count => count.TrySetException(fault)));
+            using var stopRegistration = runtime.WhenTerminated(fault => counts.ForEach(count => count.TrySetException(fault)));
             foreach (var (shard, count) in shards.Zip(counts))
             {
                 var call = new OwnerGoneCall(owner, shard, isConnectionLost: silence is not null, count)
@@ -208,7 +208,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
                     ExtraGrace = extraGrace,
                     AppliesTo = appliesTo,
                 };
-                runtime.TellUnlessStopped(Part.Shard0 + shard, call);
+                runtime.TellUnlessTerminated(Part.Shard0 + shard, call);
             }
 
             return (await Task.WhenAll(counts.Select(count => count.Task)).ConfigureAwait(false)).Sum();

@@ -8,7 +8,7 @@ namespace PresenceTracker.Actors;
 internal static class WithdrawnWrites
 {
     public static bool Rejects(NodeRuntime runtime, WriteOperation operation) =>
-        runtime.HasWithdrawn
+        runtime.Lifecycle.Withdrawn.IsCompleted
         && operation switch
         {
             // A ban also replicates in the ban table, and a reporter's status matters to this node itself.
@@ -19,7 +19,7 @@ internal static class WithdrawnWrites
         };
 
     public static bool RejectsUpdate(NodeRuntime runtime, PresenceId id) =>
-        runtime.HasWithdrawn
+        runtime.Lifecycle.Withdrawn.IsCompleted
         && !IsExempt(runtime, id)
         && runtime
             .ViewPairOf(id.Topic)
@@ -37,5 +37,5 @@ internal static class WithdrawnWrites
     }
 
     // Once the actors have ended, a lease write fails in any case. It must then fail like the others.
-    private static bool IsExempt(NodeRuntime runtime, PresenceId id) => Owner.LeaseOwner.IsId(id.Owner) && !runtime.Stopped.IsCompleted;
+    private static bool IsExempt(NodeRuntime runtime, PresenceId id) => Owner.LeaseOwner.IsId(id.Owner) && !runtime.Terminated.IsCompleted;
 }

@@ -68,6 +68,6 @@ internal sealed class NewsPublisher(Tracker tracker) : UntypedActor
     {
         var self = tracker.Self;
         var others = tracker.Directory.Staying.Where(node => node.State != MemberState.Down).Select(node => node.Record.Node);
-        return !tracker.Withdrawn.IsCompleted && ActingNode.Choose(others.Append(self)) == self;
+        return !tracker.Lifecycle.Withdrawn.IsCompleted && ActingNode.Choose(others.Append(self)) == self;
     }
 }

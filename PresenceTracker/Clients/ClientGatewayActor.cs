@@ -67,7 +67,7 @@ internal sealed class ClientGatewayActor : ReceiveActor
     protected override void PreStart()
     {
         _tracker.Ready.PipeTo(Self, success: () => new IsReady(), failure: _ => new HasStopped());
-        Task.WhenAny(_tracker.Withdrawn, _tracker.Stopped).PipeTo(Self, success: _ => new HasStopped());
+        Task.WhenAny(_tracker.Lifecycle.Withdrawn, _tracker.Stopped).PipeTo(Self, success: _ => new HasStopped());
     }
 
     // A failed session is not restarted. Its client notices the silence and starts a new one.

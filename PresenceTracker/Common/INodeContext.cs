@@ -20,14 +20,15 @@ internal interface INodeContext
     /// <summary>The application's JSON options; null for the defaults.</summary>
     PresenceJsonSetup? Json { get; }
 
-    /// <summary>Completes with the reason when the node has stopped.</summary>
-    Task<string> Stopped { get; }
+    /// <summary>Completes with the reason when the node's actors have ended.</summary>
+    Task<string> Terminated { get; }
 
-    /// <summary>Sends the message to a component's actor. After the node has stopped, drops it to avoid a dead letter.</summary>
-    void TellUnlessStopped(Part part, object message);
+    /// <summary>Sends the message to a component's actor. After the node has terminated, drops it to avoid a dead letter.</summary>
+    void TellUnlessTerminated(Part part, object message);
 
     /// <summary>
-    /// Calls back when the node stops, or at once if it has, so that no caller waits for a dead actor. Dispose the result to unregister.
+    /// Calls back when the node terminates, or at once if it has, so that no caller waits for a dead actor. Dispose the result to
+    /// unregister.
     /// </summary>
-    CancellationTokenRegistration WhenStopped(Action<Exception> callback);
+    CancellationTokenRegistration WhenTerminated(Action<Exception> callback);
 }

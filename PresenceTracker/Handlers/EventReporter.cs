@@ -79,14 +79,18 @@ internal sealed class EventReporter : IDisposable
     // The other reporters take over now. The last node must not wait for its host either, whose requests may use up the shutdown timeout.
     private async Task StopWithNodeAsync()
     {
-        await Task.WhenAny(_tracker.Withdrawn, _tracker.Terminated).ConfigureAwait(false);
+        await Task.WhenAny(_tracker.Lifecycle.Withdrawn, _tracker.Lifecycle.Terminated).ConfigureAwait(false);
         if (!_tracker.HasFailed)
             await StopAsync(CancellationToken.None).ConfigureAwait(false);
     }
 
     private async Task RestartAfterFailuresAsync()
     {
-        for (var restarts = 0; await Task.WhenAny(_run.Failed, _tracker.Terminated).ConfigureAwait(false) == _run.Failed; restarts++)
+        for (
+            var restarts = 0;
+            await Task.WhenAny(_run.Failed, _tracker.Lifecycle.Terminated).ConfigureAwait(false) == _run.Failed;
+            restarts++
+        )
         {
             await _run.AbortAsync().ConfigureAwait(false);
             await _stopping

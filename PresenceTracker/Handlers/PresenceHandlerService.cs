@@ -85,7 +85,7 @@ internal sealed class PresenceHandlerService(
     {
         // Wait until this node has caught up with its peers, so that their existing presences are not reported as joins.
         if (scope == PresenceHandlerScope.EveryNode)
-            await tracker.Synced.WaitAsync(_end.Token).ConfigureAwait(false);
+            await tracker.Lifecycle.Synced.WaitAsync(_end.Token).ConfigureAwait(false);
 
         return await tracker.SubscribeShardAsync(shard, _end.Token).ConfigureAwait(false);
     }

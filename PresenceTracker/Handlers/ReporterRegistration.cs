@@ -33,7 +33,7 @@ internal sealed class ReporterRegistration(Tracker tracker, string name)
     {
         _latest.Writer.TryComplete();
         await _updating.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!tracker.Terminated.IsCompleted)
+        if (!tracker.Lifecycle.Terminated.IsCompleted)
         {
             Task removal = tracker.UntrackAsync(Tracker.HandlersTopic, name, Owner.Reporter);
             await removal.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

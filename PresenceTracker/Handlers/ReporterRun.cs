@@ -80,7 +80,7 @@ internal sealed class ReporterRun(
                 _stage == Stage.Running
                     ? Task.WhenAny(
                         _stopAcknowledged.Task,
-                        tracker.Terminated,
+                        tracker.Lifecycle.Terminated,
                         Task.Delay(ReportingOptions.StopNoticeTimeout, tracker.SystemClock)
                     )
                     : Task.CompletedTask;
@@ -163,7 +163,7 @@ internal sealed class ReporterRun(
         IReadOnlyList<ShardSubscription> shards = [];
         try
         {
-            await tracker.Synced.WaitAsync(_reading.Token).ConfigureAwait(false);
+            await tracker.Lifecycle.Synced.WaitAsync(_reading.Token).ConfigureAwait(false);
 
             // A reporter that finds no other sends a reset. Of nodes that start together only the oldest should, so the others wait for it
             // to register and then take a new snapshot. Subscribe first: if none registers, this node must report the changes of that time.
@@ -261,7 +261,7 @@ internal sealed class ReporterRun(
         await using var stop = _reading.Token.Register(timer.Dispose).ConfigureAwait(false);
 
         // A node that has left the cluster receives no more changes, and must not report from its outdated state.
-        while (await timer.WaitForNextTickAsync().ConfigureAwait(false) && !tracker.Terminated.IsCompleted)
+        while (await timer.WaitForNextTickAsync().ConfigureAwait(false) && !tracker.Lifecycle.Terminated.IsCompleted)
             Handle(new ReportingInput.Tick());
     }
 

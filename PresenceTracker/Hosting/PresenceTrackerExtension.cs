@@ -62,10 +62,10 @@ public sealed class PresenceTrackerExtension : IExtension
         var runtime = CreateRuntime(system, settings, nodeSetup);
 
         // Load the last-seen times before reporting ready, because a rolling upgrade may then stop the last node that has them.
-        runtime.DelayReady(runtime.LastSeen.Loaded.Task);
-        runtime.DelayReady(runtime.Bans.Enforced.Task);
+        runtime.Lifecycle.DelayReady(runtime.LastSeen.Loaded.Task);
+        runtime.Lifecycle.DelayReady(runtime.Bans.Enforced.Task);
         if (runtime.Store is not null)
-            runtime.DelayReady(runtime.Store.Startup.WaitForTimesAsync());
+            runtime.Lifecycle.DelayReady(runtime.Store.Startup.WaitForTimesAsync());
 
         var supervisor = StartActors(system, runtime);
         var tracker = new Tracker(runtime, supervisor);

@@ -41,7 +41,7 @@ internal sealed class PresenceTrackerService(
         // The server must not accept a banned user just after a restart.
         await node.Tracker.WaitForStoreAsync(cancellationToken).ConfigureAwait(false);
         _monitoring = MonitorAsync(node);
-        node.Tracker.HostShutdown = new HostShutdown(lifetime.ApplicationStopping, CloseServerAsync);
+        node.Tracker.Lifecycle.Host = new HostShutdown(lifetime.ApplicationStopping, CloseServerAsync);
         lifetime.ApplicationStopping.Register(() =>
         {
             _leaving = node.Tracker.LeaveWithHostAsync(services.GetService<TimeProvider>() ?? node.Tracker.SystemClock, _workEnded.Task);
@@ -99,7 +99,11 @@ internal sealed class PresenceTrackerService(
             _ = Task.Run(lifetime.StopApplication);
         }
 
-        return Task.WhenAny(_workEnded.Task, _node!.Tracker.Terminated, Task.Delay(ServerCloseTimeout, _node.Tracker.SystemClock));
+        return Task.WhenAny(
+            _workEnded.Task,
+            _node!.Tracker.Lifecycle.Terminated,
+            Task.Delay(ServerCloseTimeout, _node.Tracker.SystemClock)
+        );
     }
 
     private static bool HasSystem(IServiceProvider services) =>
@@ -130,7 +134,7 @@ internal sealed class PresenceTrackerService(
         if (tracker.Ready.IsCompletedSuccessfully)
             logger.TrackerReady(address, tracker.Nodes.Count - 1);
 
-        var reason = await tracker.Terminated.ConfigureAwait(false);
+        var reason = await tracker.Lifecycle.Terminated.ConfigureAwait(false);
         if (!tracker.HasFailed)
         {
             logger.TrackerLeft(address);

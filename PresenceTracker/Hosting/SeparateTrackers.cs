@@ -42,7 +42,7 @@ internal static class SeparateTrackers
 
     private sealed record Entry(ActorSystem System, Tracker Tracker, bool IsHosted)
     {
-        public bool IsRunning => Running.ContainsKey(System) && !Tracker.Terminated.IsCompleted;
+        public bool IsRunning => Running.ContainsKey(System) && !Tracker.Lifecycle.Terminated.IsCompleted;
 
         public IEnumerable<NodeId> Nodes => Tracker.Nodes.Select(status => status.Node);
     }

@@ -15,14 +15,14 @@ internal sealed class StoreOwner(Tracker tracker, NodeRuntime runtime) : IStoreO
     {
         // A row that was written while its user was online is a last-seen time only if the user has left since. Wait for the cluster's
         // presences to find that out.
-        await runtime.Synced.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        await runtime.Lifecycle.Synced.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         rows.RemoveAll(row => row.IsOnline && tracker.IsOnline(row.Key));
         runtime.LastSeen.Load(rows);
     }
 
     public bool TryAbortStartup(string reason)
     {
-        if (runtime.Ready.IsCompleted)
+        if (runtime.Lifecycle.Ready.IsCompleted)
             return false;
 
         runtime[Part.Coordinator].Tell(new PresenceSupervisor.Failing(reason.TrimEnd('.')), ActorRefs.NoSender);

@@ -79,7 +79,7 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
             Complete: () => answer.TrySetResult(),
             Reject: waitingMax => answer.TrySetException(TooManyPendingRequests(waitingMax))
         );
-        using var stopRegistration = runtime.WhenStopped(fault => answer.TrySetException(fault));
+        using var stopRegistration = runtime.WhenTerminated(fault => answer.TrySetException(fault));
         runtime[Part.Leases].Tell(forwarded, ActorRefs.NoSender);
         await answer.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
     }

@@ -55,7 +55,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
 
     private async Task RetryAsync(string address)
     {
-        while (!runtime.Stopped.IsCompleted)
+        while (!runtime.Terminated.IsCompleted)
         {
             await Task.Delay(RetryInterval, runtime.SystemClock).ConfigureAwait(false);
             var (record, state) = runtime.Directory.Nodes.FirstOrDefault(member => member.Record.Node.Address == address);

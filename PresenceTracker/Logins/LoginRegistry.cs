@@ -218,7 +218,7 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
 
     private void NotifyChanged(string key) => Tell(new LoginInput.KeyChanged(key));
 
-    private void Tell(LoginInput input) => node.TellUnlessStopped(Part.Logins, input);
+    private void Tell(LoginInput input) => node.TellUnlessTerminated(Part.Logins, input);
 
     private sealed class OwnerLogins
     {

@@ -86,14 +86,14 @@ internal sealed class MessageExchange
         return _isDraining ? Task.FromException(Stopping()) : Task.CompletedTask;
     }
 
-    public void Tell(object command) => _node.TellUnlessStopped(Part.Delivery, command);
+    public void Tell(object command) => _node.TellUnlessTerminated(Part.Delivery, command);
 
     /// <summary>Sends a command to the delivery actor and awaits its answer. Fails when the node stops, so that no caller hangs.</summary>
     /// <returns>For <c>Find</c>, the peers in the group. For <c>Barrier</c> (a flush), those that did not confirm it. Else empty.</returns>
     public async Task<ImmutableArray<NodeId>> TellAsync(Func<TaskCompletionSource<ImmutableArray<NodeId>>, object> command)
     {
         var answer = new TaskCompletionSource<ImmutableArray<NodeId>>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var stopRegistration = _node.WhenStopped(cause => answer.TrySetException(cause));
+        using var stopRegistration = _node.WhenTerminated(cause => answer.TrySetException(cause));
         Tell(command(answer));
 
         // Do not resume in the caller's context. The task can be shared, and the first caller may be an actor that stops.

@@ -45,7 +45,7 @@ public sealed class MessageSubscription : IAsyncDisposable
         _queueBytesMax = queueBytesMax;
         _exchange.Readers.Add(this);
         Acknowledged = _exchange.Groups.JoinAsync(LocalGroups.HashOf("", topic));
-        _stopRegistration = node.WhenStopped(Fail);
+        _stopRegistration = node.WhenTerminated(Fail);
     }
 
     public string Topic { get; }

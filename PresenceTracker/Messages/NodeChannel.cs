@@ -50,7 +50,7 @@ public sealed class NodeChannel : IAsyncDisposable
             throw new InvalidOperationException($"The channel '{name}' is already open on this node.");
         }
 
-        _stopRegistration = node.WhenStopped(Fail);
+        _stopRegistration = node.WhenTerminated(Fail);
         _exchange.Tell(new DeliveryCommand.Opened(this));
     }
 

@@ -35,7 +35,7 @@ internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger 
     // Enforces the bans loaded at startup. Raises no public event, because a slow handler must not delay the node's readiness.
     private async Task EnforceLoadedAsync()
     {
-        if (await Task.WhenAny(runtime.Bans.Loaded.Task, runtime.Stopped).ConfigureAwait(false) == runtime.Stopped)
+        if (await Task.WhenAny(runtime.Bans.Loaded.Task, runtime.Terminated).ConfigureAwait(false) == runtime.Terminated)
             return;
 
         foreach (var (banKey, value) in runtime.Bans.Registers)
@@ -52,15 +52,15 @@ internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger 
 
     private async Task EnforceChangesAsync()
     {
-        using var stopRegistration = runtime.WhenStopped(_ => runtime.Bans.Stop());
+        using var stopRegistration = runtime.WhenTerminated(_ => runtime.Bans.Stop());
 
         // Wait for the peers' bans too, because an outdated store can hold a ban that they know to be lifted. But if the store could not
         // be read (FirstAttempt yields the error), new bans must not wait for it.
         if (runtime.Store is { } store && await store.FirstAttempt.ConfigureAwait(false) is null)
-            await Task.WhenAny(runtime.Bans.Loaded.Task, runtime.Stopped).ConfigureAwait(false);
+            await Task.WhenAny(runtime.Bans.Loaded.Task, runtime.Terminated).ConfigureAwait(false);
         await foreach (var banKey in runtime.Bans.Changes().ConfigureAwait(false))
         {
-            if (runtime.Stopped.IsCompleted)
+            if (runtime.Terminated.IsCompleted)
                 return;
             if (BanView.InForce(banKey, runtime.Bans[banKey], runtime.Clock) is not { } ban)
                 continue;

@@ -37,6 +37,6 @@ internal sealed class BanLeaseFeed(Tracker tracker, NodeRuntime runtime)
     private void Pass(TopicDiff diff)
     {
         _view = diff.After;
-        runtime.TellUnlessStopped(Part.Bans, diff);
+        runtime.TellUnlessTerminated(Part.Bans, diff);
     }
 }

@@ -151,7 +151,7 @@ internal sealed class LastSeenTimes
 
         // LastSeenPart has its own deadline, but the actor system's clock may be one that a test has stopped.
         var timeout = _options.HandoverTimeout + _options.FlushInterval;
-        Task ended = Task.WhenAny(HandedOver.Task, _runtime.Stopped).WaitAsync(timeout, _runtime.SystemClock);
+        Task ended = Task.WhenAny(HandedOver.Task, _runtime.Terminated).WaitAsync(timeout, _runtime.SystemClock);
         await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -163,5 +163,5 @@ internal sealed class LastSeenTimes
     }
 
     // Asks the actor to send new times to the other nodes. The part's write methods return true if no such flush is scheduled yet.
-    private void RequestFlush() => _runtime.TellUnlessStopped(Part.LastSeen, new LeavesRecorded());
+    private void RequestFlush() => _runtime.TellUnlessTerminated(Part.LastSeen, new LeavesRecorded());
 }

@@ -68,7 +68,7 @@ internal sealed class BanStorage(ITrackerStore store, INodeContext node, BanView
     /// <summary>Reports that the store cannot be read, so that the node may become ready with only a peer's bans.</summary>
     public void ReportUnavailable() => Tell(new BanStoreInput.Unavailable());
 
-    private void Tell(BanStoreInput input) => node.TellUnlessStopped(Part.Bans, input);
+    private void Tell(BanStoreInput input) => node.TellUnlessTerminated(Part.Bans, input);
 
     private static StoredBan RowOf(BanKey key, BanValue value) =>
         new(key.Key, key.Topic, value.Stamp, value.Until, value.Reason, value.KeepUntil, value.UnstampedUntil);

@@ -74,11 +74,11 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
         var clock = node.SystemClock;
         try
         {
-            await Task.WhenAny(owner.ActorsStarted, node.Stopped).ConfigureAwait(false);
+            await Task.WhenAny(owner.ActorsStarted, node.Terminated).ConfigureAwait(false);
             await using var roundTimer = clock.CreateTimer(_ => RequestRound(), null, RoundInterval, RoundInterval).ConfigureAwait(false);
             var startupTimer = clock.CreateTimer(_ => OnStartupTimeout(), null, WaitTimeout, Timeout.InfiniteTimeSpan);
             await using var startupTimerLifetime = startupTimer.ConfigureAwait(false);
-            while (!node.Stopped.IsCompleted)
+            while (!node.Terminated.IsCompleted)
             {
                 var isLastRound = _isStopping;
                 var canContinue = await RunRoundAsync(owner).ConfigureAwait(false);

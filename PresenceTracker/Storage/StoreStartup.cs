@@ -33,7 +33,7 @@ internal sealed class StoreStartup(INodeContext node)
     {
         // A node with an invalid store is stopping, and must not become ready before that.
         var isInvalid = await FirstAttempt.ConfigureAwait(false) is InvalidStoreException;
-        await (isInvalid ? node.Stopped : _loadingTimes ?? Task.CompletedTask).ConfigureAwait(false);
+        await (isInvalid ? node.Terminated : _loadingTimes ?? Task.CompletedTask).ConfigureAwait(false);
     }
 }
 

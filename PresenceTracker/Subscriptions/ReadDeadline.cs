@@ -10,13 +10,17 @@ namespace PresenceTracker.Subscriptions;
 /// The host cancels a worker's token only after the last request, and reports any exception but a cancellation as the worker's failure.
 /// So a running loop with a token ends normally. If an outer loop then reads or subscribes again, that read is canceled.
 /// </remarks>
-internal sealed class ReadDeadline(TimeProvider clock, CancellationToken withdrawn)
+internal sealed class ReadDeadline(TimeProvider clock)
 {
     /// <summary>How long a reader can continue, so that one that only waits for a reply finishes.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(3);
 
     // The expiries of the subscriptions whose latest enumeration ended normally.
     private readonly ConditionalWeakTable<Exception, object?> _suppressed = [];
+    private readonly CancellationTokenSource _started = new();
+
+    /// <summary>Starts the grace of each running enumeration, because the node has withdrawn.</summary>
+    public void Start() => _started.Cancel();
 
     /// <summary>Passes the items on, until <see cref="Grace"/> after the withdrawal, or after a later start of the enumeration.</summary>
     /// <param name="fail">Makes every enumeration of the subscription throw the exception, after the queued items.</param>
@@ -28,8 +32,8 @@ internal sealed class ReadDeadline(TimeProvider clock, CancellationToken withdra
     )
     {
         TrackerStoppedException? expiry = null;
-        var beganLate = withdrawn.IsCancellationRequested;
-        using var withdrawal = withdrawn.Register(() => _ = FailAfterGraceAsync());
+        var beganLate = _started.IsCancellationRequested;
+        using var withdrawal = _started.Token.Register(() => _ = FailAfterGraceAsync());
         var reader = items.GetAsyncEnumerator(cancellationToken);
         await using var lifetime = reader.ConfigureAwait(false);
         while (true)

@@ -217,7 +217,7 @@ public sealed class DrainTests : IAsyncLifetime
 
         await app.StopAsync().InTime();
 
-        Assert.False(tracker.IsDraining);
+        Assert.False(tracker.Lifecycle.IsDraining);
     }
 
     [Fact]
