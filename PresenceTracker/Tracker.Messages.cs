@@ -111,7 +111,7 @@ public sealed partial class Tracker
 
     /// <summary>
     /// Calls a handler for every message that is published to a topic from now on. Unlike <see cref="SubscribeMessagesAsync"/>, it has no
-    /// queue and drops nothing. Use it only to move messages into a queue of your own.
+    /// queue, drops nothing, and continues during a slow shutdown. Use it only to move messages into a queue of your own.
     /// </summary>
     /// <param name="handler">
     /// Runs on the publisher's thread, or on the thread that receives all messages from other nodes. It must be thread-safe and must not

@@ -286,6 +286,14 @@ internal static partial class NodeLog
     [LoggerMessage(1076, LogLevel.Warning, "Calls to the tracker are being rejected because too many are waiting. {Error}")]
     public static partial void WaitingCallsRejected(this ILogger log, string error);
 
+    [LoggerMessage(
+        1079,
+        LogLevel.Warning,
+        "A loop over Messages() has missed a message in topic {Topic}, because the shutdown had already ended that loop. "
+            + "To receive messages until your service stops, use HandleMessagesAsync. Further missed messages are not logged."
+    )]
+    public static partial void MessageMissedByEndedReader(this ILogger log, string topic);
+
     [LoggerMessage(1080, LogLevel.Error, "The background task {Task} failed with an unexpected exception.")]
     public static partial void BackgroundTaskFailed(this ILogger log, Exception error, string task);
 

@@ -60,7 +60,7 @@ public sealed class MessageSubscription : IAsyncDisposable
     /// <inheritdoc cref="Subscription{TState,TDiff}.Diffs" path="/remarks"/>
     /// <exception cref="TrackerStoppedException">The tracker stopped.</exception>
     public IAsyncEnumerable<TopicMessage> Messages(CancellationToken cancellationToken = default) =>
-        _deadline.Apply(ReadAllAsync(CancellationToken.None), Fail, cancellationToken);
+        _deadline.Apply(ReadAllAsync(CancellationToken.None), EndAtDeadline, cancellationToken);
 
     /// <summary>Reads without the <see cref="ReadDeadline"/>, for readers that the host does not wait for.</summary>
     internal async IAsyncEnumerable<TopicMessage> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -124,4 +124,10 @@ public sealed class MessageSubscription : IAsyncDisposable
     private static int CostOf(TopicMessage message) => message.Payload.Length + MessageOverheadBytes;
 
     private void Fail(Exception cause) => _messages.Writer.TryComplete(cause);
+
+    private void EndAtDeadline(Exception cause)
+    {
+        if (_messages.Writer.TryComplete(cause))
+            _exchange.EndedReaders.Add(Topic);
+    }
 }
