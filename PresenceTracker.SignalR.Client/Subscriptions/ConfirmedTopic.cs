@@ -18,13 +18,12 @@ internal sealed class ConfirmedTopic(Reconciler reconciler, string topic, TopicM
     /// <summary>False if the hub lacks TrackPresence: it is older than 0.4, or custom. Join is then used, and its list ignored.</summary>
     public bool CanTrack { get; set; } = true;
 
-    /// <summary>Whether the server sends the topic's messages. Null if unknown, after a rejected Leave.</summary>
-    public bool? IsListening { get; set; } = false;
+    public ListenerState Listener { get; set; }
 
     /// <summary>The server has ended the subscription, before or after a call in flight. A Leave restores a known state.</summary>
     public bool IsUncertain { get; set; }
 
-    public void Clear(bool? isListening) => (Feed, Presence, IsListening, IsUncertain) = (Feed.None, null, isListening, false);
+    public void Clear(ListenerState listener) => (Feed, Presence, Listener, IsUncertain) = (Feed.None, null, listener, false);
 
     public Step Watch(StepKind kind, Feed feed, Action accepted, Action<HubException> rejected)
     {

@@ -45,11 +45,12 @@ internal sealed class TopicPlanner(
         // The listener goes first, so that no message is missed after the join.
         var joinOrWatch = PlanJoinOrWatch(feed, presence);
         var wantsMessages = desired.ActiveRequests.Any(request => request.WantsMessages);
-        if (wantsMessages && confirmed.IsListening != true && !ListenRetry.IsBlocked && (joinOrWatch is null || !_listensAfterJoin))
+        var canListen = confirmed.Listener is ListenerState.None or ListenerState.Unknown && !ListenRetry.IsBlocked;
+        if (wantsMessages && canListen && (joinOrWatch is null || !_listensAfterJoin))
             return Listen(isBeforeJoin: joinOrWatch is not null);
         if (joinOrWatch is not null)
             return joinOrWatch;
-        if (!wantsMessages && confirmed.IsListening != false && !RemovalRetry.IsBlocked)
+        if (!wantsMessages && confirmed.Listener is ListenerState.Active or ListenerState.Unknown && !RemovalRetry.IsBlocked)
             return Unlisten();
         if (feed == Feed.Count && confirmed.Feed == Feed.List && !_reduceFeedRetry.IsBlocked)
             return Watch(StepKind.Update, Feed.Count) with { Rejected = error => _reduceFeedRetry.Fail(error) };
@@ -86,9 +87,9 @@ internal sealed class TopicPlanner(
         Array.ForEach([UpdateRetry, ListenRetry, _reduceFeedRetry, RemovalRetry], retry => retry.Restart());
     }
 
-    public void OnUnsubscribed(bool? isListening, bool hasGap = true)
+    public void OnUnsubscribed(ListenerState listener, bool hasGap = true)
     {
-        confirmed.Clear(isListening);
+        confirmed.Clear(listener);
         _listensAfterJoin = false;
         ListenRetry.Clear();
         if (hasGap)
@@ -196,7 +197,7 @@ internal sealed class TopicPlanner(
 
         void OnAccepted()
         {
-            confirmed.IsListening = true;
+            confirmed.Listener = ListenerState.Active;
             ListenRetry.Clear();
         }
 
@@ -211,10 +212,12 @@ internal sealed class TopicPlanner(
         }
     }
 
-    private Step Unlisten() => Removal("UnlistenToTopic", _ => confirmed.IsListening = false);
+    private Step Unlisten() => Removal("UnlistenToTopic", _ => confirmed.Listener = ListenerState.None);
 
-    // After a rejected Leave, a listener may remain on the server, so IsListening becomes unknown (null) unless there was none.
-    private Step Leave() => Removal("Leave", isAccepted => OnUnsubscribed(isAccepted || confirmed.IsListening == false ? false : null));
+    private Step Leave() =>
+        Removal("Leave", isAccepted =>
+            OnUnsubscribed(isAccepted || confirmed.Listener == ListenerState.None ? ListenerState.None : ListenerState.Unknown)
+        );
 
     /// <param name="finish">Called when the call is not going to be repeated, with whether the server accepted it.</param>
     private Step Removal(string method, Action<bool> finish)

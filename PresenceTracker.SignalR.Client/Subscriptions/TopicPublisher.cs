@@ -25,7 +25,7 @@ internal sealed class TopicPublisher(
             if (request.OnlyListens && reconciler.Connector.Error is not null)
                 request.HasMessageGap = true;
 
-            if (request.IsConfirmed && (confirmed.IsListening == true || !request.WantsMessages))
+            if (request.IsConfirmed && (confirmed.Listener == ListenerState.Active || !request.WantsMessages))
                 request.ReportDelivery();
         }
 

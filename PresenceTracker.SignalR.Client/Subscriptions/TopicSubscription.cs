@@ -99,7 +99,7 @@ internal sealed class TopicSubscription : Subscription
     {
         _previous.Presence = _confirmed.Presence;
         var isMoving = _reconciler.Mover.Stage == MoveStage.Restoring;
-        _planner.OnUnsubscribed(isListening: false, hasGap: !isMoving || _confirmed.IsListening != true);
+        _planner.OnUnsubscribed(ListenerState.None, hasGap: !isMoving || _confirmed.Listener != ListenerState.Active);
         Members.Reset();
         _planner.RemovalRetry.Clear();
         _desired.Requests.ForEach(request => request.IsAnonymous = false);
@@ -113,7 +113,7 @@ internal sealed class TopicSubscription : Subscription
 
     public void MarkGapUnlessListening()
     {
-        if (_confirmed.IsListening != true)
+        if (_confirmed.Listener != ListenerState.Active)
             _desired.Requests.ForEach(request => request.MarkGap());
     }
 
