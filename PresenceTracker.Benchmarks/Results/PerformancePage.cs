@@ -54,7 +54,7 @@ internal sealed class PerformancePage(DirectoryInfo folder, string commit)
     private string SectionOf(Scenario scenario, string plotFolder)
     {
         var lines = JsonSerializer.Deserialize<StoredResult>(File.ReadAllText(FileOf(scenario)))!.Lines;
-        var page = new StringBuilder($"\n### {scenario.Title}\n\n`{scenario.Name}`: {scenario.Method}\n\n{ResultTableText.Of(lines)}");
+        var page = new StringBuilder($"\n### {scenario.Title}\n\n`{scenario.Name}`: {scenario.Method}\n\n{scenario.TableOf(lines)}");
         foreach (var plot in PerformancePlots.Of(scenario.Name, lines))
         {
             File.WriteAllText(Path.Combine(_figures.FullName, $"{plot.Name}.svg"), SvgPlot.Write(plot));

@@ -16,4 +16,6 @@ internal abstract class Scenario
 
     /// <param name="progress">Receives a line at the start of each step.</param>
     public abstract Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress);
+
+    public virtual string TableOf(IReadOnlyList<ScenarioLine> lines) => ResultTableText.Of(lines);
 }

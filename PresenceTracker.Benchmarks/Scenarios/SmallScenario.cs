@@ -45,7 +45,7 @@ internal sealed class SmallScenario(
             {JoinSeconds} s. They send {NormalRate} updates per second for {ColdSeconds} s (cold) or {WarmSeconds} s (warm), and then
             {peakRate:n0} for a minute. A cold server is still compiling when that peak begins. A quiet room of
             {QuietMembers} changes twice per second meanwhile. Times are medians during that peak. A stale client lacks a last
-            value 10 s later.
+            value 10 s later. The figures in parentheses are those of SignalR with presence in Redis.
             """;
 
     private double Cpus => millicores / 1e3;
@@ -71,6 +71,8 @@ internal sealed class SmallScenario(
 
         return lines;
     }
+
+    public override string TableOf(IReadOnlyList<ScenarioLine> lines) => ResultTableText.ByRun(lines);
 
     private static string Describe(Senders senders) =>
         senders switch
