@@ -215,6 +215,10 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
 
     private async Task CleanUpAsync(SessionEffect.Cleanup cleanup)
     {
+        // The report can render a Blazor page, which must see its own user and culture, not those of a moderator.
+        if (cleanup is SessionEffect.ReportEnded && _context is { } context)
+            ExecutionContext.Restore(context);
+
         Exception? error = null;
         try
         {

@@ -98,6 +98,29 @@ public sealed class CallbackTraceTests : WebServerTest
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    public async Task A_Blazor_page_learns_of_a_ban_or_kick_with_its_own_ambient_state(bool isBan)
+    {
+        var app = await StartAsync();
+        await _calls.OpenAsync(async () =>
+        {
+            var circuit = DisposeAfterTest(new BlazorPage(app.Services, "bob"));
+            circuit.Presence.Removed += (_, _) => _calls.Record("removed");
+            await circuit.ConnectAsync();
+            await circuit.Presence.JoinAsync(Room);
+        });
+
+        if (isBan)
+            await app.Tracker.BanAsync("bob", TimeSpan.FromHours(1));
+        else
+            await app.Tracker.DisconnectAsync("bob", "spam");
+
+        await Expect.UntilAsync(() => _calls.Of("removed").Length > 0, "the removal");
+        Assert.All(_calls.Of("removed"), call => Assert.Equal((true, "connection"), (call.HasCulture, call.LogScope)));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
     public async Task The_checks_of_a_socket_frame_share_a_trace_with_the_baggage_of_its_connection(bool isListening)
     {
         using var listener = new ActivityListener
