@@ -10,9 +10,16 @@ namespace PresenceTracker.Blazor.Client;
 internal class PrerenderedData(PersistentComponentState? state)
 {
     protected const string BrowserStateKey = "PresenceTracker.Prerendered";
+    protected const string NamesStateKey = "PresenceTracker.SetsNames";
 
     // By query. Each component takes its entry, so that one that is added later does not show outdated data.
     private Dictionary<string, Queue<object>>? _restored;
+    private bool _serverSetsNames;
+
+    /// <summary>Returns whether the server calls <c>UseUserName</c>. A server also passes that on to the browser.</summary>
+    /// <param name="prerenderedFor">The mode for which the calling component is being prerendered, if any.</param>
+    public virtual bool ShareNameOption(IComponentRenderMode? prerenderedFor) =>
+        _serverSetsNames |= state?.TryTakeFromJson<bool>(NamesStateKey, out _) == true;
 
     /// <summary>Records what a component shows, if it is going to become interactive. Only a server prerenders.</summary>
     /// <param name="query">Identifies the data, and is the same for the interactive instance.</param>

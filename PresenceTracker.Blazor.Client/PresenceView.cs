@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Rendering;
+using Microsoft.Extensions.DependencyInjection;
 using PresenceTracker.Blazor.Client;
 using PresenceTracker.SignalR.Client;
 
@@ -15,6 +16,8 @@ namespace PresenceTracker;
 /// </remarks>
 public sealed class PresenceView : ComponentBase
 {
+    private bool _serverSetsNames;
+
     /// <summary>The topic, such as <c>room:1</c>.</summary>
     [Parameter]
     [EditorRequired]
@@ -35,16 +38,32 @@ public sealed class PresenceView : ComponentBase
     [Parameter]
     public bool WatchOnly { get; set; }
 
-    /// <summary>Renders the users, which are in ordinal order of their keys. Default: a list of the first 100 keys.</summary>
+    /// <summary>Renders the users, which are in ordinal order of their keys. Default: a list of the first 100 users.</summary>
     [Parameter]
     public RenderFragment<IReadOnlyCollection<ListedKey>>? ChildContent { get; set; }
 
+    /// <summary>
+    /// Whether the default list shows the meta field <c>name</c> instead of the key. Default: whether the server calls <c>UseUserName</c>.
+    /// WebAssembly learns that only from a prerendered list, so set it for a component that is not prerendered.
+    /// </summary>
+    [Parameter]
+    public bool? ShowNames { get; set; }
+
     [Inject]
     private IServiceProvider Services { get; set; } = null!;
+
+    protected override void OnInitialized() =>
+        _serverSetsNames =
+            Services.GetService<PrerenderedData>()?.ShareNameOption(RendererInfo.IsInteractive ? null : AssignedRenderMode) == true;
 
     protected override void BuildRenderTree(RenderTreeBuilder builder) =>
         builder.AddContent(0, PresenceViewSource.For(this, Services, RendererInfo, new(Topic, Key, Meta, WatchOnly, Render)));
 
     private RenderFragment Render(IReadOnlyCollection<ListedKey> users) =>
-        ChildContent?.Invoke(users) ?? DefaultList.Of(users.Select(user => user.Key), users.Count);
+        ChildContent?.Invoke(users) ?? DefaultList.Of(ItemsOf(users), users.Count);
+
+    private DefaultList.Item[] ItemsOf(IEnumerable<ListedKey> users) =>
+        ShowNames ?? _serverSetsNames
+            ? DefaultList.ByName(users.Select(user => (user.Key, user.Metas.Select(meta => meta.Json))))
+            : DefaultList.ByKey(users.Select(user => user.Key));
 }

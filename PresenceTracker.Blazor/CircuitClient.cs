@@ -56,6 +56,8 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
     /// <summary>How long the browser had been silent when its connection was lost, for the last-seen time.</summary>
     public TimeSpan Silence { get; private set; }
 
+    public bool SetsNames => _sessions.Options.Profile.Name is not null;
+
     public bool IsConnected { get; private set; }
 
     public bool IsDisposed { get; private set; }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Rendering;
@@ -21,7 +22,8 @@ namespace PresenceTracker.Blazor;
 public sealed class PresenceList : ComponentBase, IAsyncDisposable
 {
     // Cached, because all pages on a server show the same list, and sorting a large one takes milliseconds.
-    private static readonly ConditionalWeakTable<TopicView, string[]> DisplayedKeys = [];
+    private static readonly ConditionalWeakTable<TopicView, DefaultList.Item[]> DisplayedKeys = [];
+    private static readonly ConditionalWeakTable<TopicView, DefaultList.Item[]> DisplayedNames = [];
 
     private static readonly TimeSpan RetryDelayMin = TimeSpan.FromSeconds(1);
 
@@ -57,7 +59,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     [Parameter]
     public bool WatchOnly { get; set; }
 
-    /// <summary>The template that renders the users in the topic. Default: a list of the first 100 keys.</summary>
+    /// <summary>The template that renders the topic's users. Default: the first 100 keys or, with <c>UseUserName</c>, names.</summary>
     [Parameter]
     public RenderFragment<TopicView>? ChildContent { get; set; }
 
@@ -105,7 +107,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         if (room is not null && ChildContent is not null)
             builder.AddContent(1, ChildContent, room);
         else if (room is not null)
-            builder.AddContent(2, DefaultList.Of(DisplayedKeys.GetValue(room, FirstKeysOf), room.KeyCount));
+            builder.AddContent(2, DefaultList.Of(ItemsOf(room), room.KeyCount));
     }
 
     private void OnSignedIn() => Observe(InvokeAsync(FollowUserAsync));
@@ -212,7 +214,16 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
     private void Observe(Task task) => Circuit.Background.Observe(nameof(PresenceList), task);
 
-    private static string[] FirstKeysOf(TopicView room) => [.. room.Keys.Order(StringComparer.OrdinalIgnoreCase).Take(DefaultList.KeysMax)];
+    private DefaultList.Item[] ItemsOf(TopicView room) =>
+        Circuit.Client.SetsNames
+            ? DisplayedNames.GetValue(room, static room => DefaultList.ByName(FirstKeysOf(room).Select(key => (key, MetasOf(room, key)))))
+            : DisplayedKeys.GetValue(room, static room => DefaultList.ByKey(FirstKeysOf(room)));
+
+    private static IEnumerable<string> FirstKeysOf(TopicView room) =>
+        room.Keys.Order(StringComparer.OrdinalIgnoreCase).Take(DefaultList.KeysMax);
+
+    private static IEnumerable<JsonElement> MetasOf(TopicView room, string key) =>
+        room.GetByKey(key).Select(presence => JsonElement.Parse(presence.Meta.Utf8.Span));
 
     private void CheckParameters()
     {

@@ -93,7 +93,8 @@ public static class PresenceServerSideBlazorBuilderExtensions
             services.GetService<PersistentComponentState>(),
             services.GetRequiredService<ServerPrerenderedData.Cache>(),
             services.GetRequiredService<CircuitPolicy>(),
-            services.GetService<ServerPrerenderedData.BrowserConsent>()
+            services.GetService<ServerPrerenderedData.BrowserConsent>(),
+            setsNames: services.GetRequiredService<SessionRegistry>().Options.Profile.Name is not null
         );
 
     private static PresenceHubClient CreateClient(IServiceProvider services)

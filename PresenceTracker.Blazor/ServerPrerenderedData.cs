@@ -16,7 +16,8 @@ internal sealed class ServerPrerenderedData(
     PersistentComponentState? state,
     ServerPrerenderedData.Cache cache,
     CircuitPolicy policy,
-    ServerPrerenderedData.BrowserConsent? consent
+    ServerPrerenderedData.BrowserConsent? consent,
+    bool setsNames
 ) : PrerenderedData(state)
 {
     private const string CircuitStateKey = "PresenceTracker.PrerenderedId";
@@ -27,11 +28,19 @@ internal sealed class ServerPrerenderedData(
     private readonly PersistentComponentState? _state = state;
     private readonly Dictionary<IComponent, (string Query, object Data)> _forCircuit = [];
     private readonly Dictionary<IComponent, string[]> _forBrowser = [];
+    private PersistingComponentStateSubscription? _persistingNameOption;
 
     // The data has more than the template shows. It bypasses the hub's middleware and filters, and must not bypass its authorizer.
     private bool MayShareWithBrowser => consent is not null && policy.Policy.ForMessages == policy.Policy;
 
     public static bool CanRunInBrowser(IComponentRenderMode? mode) => mode is InteractiveWebAssemblyRenderMode or InteractiveAutoRenderMode;
+
+    public override bool ShareNameOption(IComponentRenderMode? prerenderedFor)
+    {
+        if (setsNames && CanRunInBrowser(prerenderedFor))
+            _persistingNameOption ??= _state?.RegisterOnPersisting(PersistNameOptionAsync, RenderMode.InteractiveWebAssembly);
+        return setsNames;
+    }
 
     public override void Save(IComponent component, IComponentRenderMode? mode, string query, object data)
     {
@@ -52,6 +61,12 @@ internal sealed class ServerPrerenderedData(
 
     protected override IEnumerable<(string Query, object Data)>? Restore() =>
         _state?.TryTakeFromJson<string>(CircuitStateKey, out var id) == true ? cache.Take(id!) : null;
+
+    private Task PersistNameOptionAsync()
+    {
+        _state!.PersistAsJson(NamesStateKey, true);
+        return Task.CompletedTask;
+    }
 
     private Task PersistForCircuitAsync()
     {

@@ -43,6 +43,8 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
     public static readonly HostOption JwtAudience = new("jwt-audience", "TEXT,...");
     public static readonly HostOption JwtAudienceClaim = new("jwt-audience-claim", "NAME", "aud");
     public static readonly HostOption JwtUserClaim = new("jwt-user-claim", "NAME", "sub");
+    public static readonly HostOption JwtNameClaim = new("jwt-name-claim", "NAME");
+    public static readonly HostOption JwtAvatarClaim = new("jwt-avatar-claim", "NAME");
     public static readonly HostOption JwtPresenceClaim = new("jwt-presence-claim", "NAME", "presence");
     public static readonly HostOption JwtRequiredClaims = new("jwt-required-claims", "RULE,...");
     public static readonly HostOption JwtAllowHttp = new("jwt-allow-http", null, Off);
@@ -85,6 +87,8 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
         [JwtAudience] = "Accepted audiences of user tokens. Required with `--jwt-issuer` or `--jwt-keys-url`",
         [JwtAudienceClaim] = "Claim that is compared with `--jwt-audience`, such as `client_id` or `azp`",
         [JwtUserClaim] = "Claim that holds the user's ID",
+        [JwtNameClaim] = "Claim to publish as the user's display name, such as `name`",
+        [JwtAvatarClaim] = "Claim to publish as the URL of the user's picture, such as `picture`",
         [JwtPresenceClaim] = "Claim that holds the user's permissions",
         [JwtRequiredClaims] = "Claims that a user token must have or must not have, such as `scp,role=member,sts!=pending`",
         [JwtAllowHttp] = "Allow fetching signing keys over plain HTTP, on a network that you trust",

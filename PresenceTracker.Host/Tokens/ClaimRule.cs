@@ -23,18 +23,18 @@ internal sealed partial record ClaimRule(string Name, string? Value, bool IsNega
             ? new(parts["name"].Value, parts["value"].Success ? parts["value"].Value : null, parts["not"].Success)
             : null;
 
-    public bool IsMetBy(JsonElement claims) => Find(claims, Name).Any(Matches) != IsNegated;
+    public bool IsMetBy(JsonElement claims) => Find(claims, Name, Comparer).Any(Matches) != IsNegated;
 
     // A dot can select a member or be part of a name, as in https://app.example/roles.
-    private IEnumerable<JsonElement> Find(JsonElement parent, string path) =>
+    public static IEnumerable<JsonElement> Find(JsonElement parent, string path, StringComparer comparer) =>
         parent.ValueKind != JsonValueKind.Object
             ? []
             : parent
                 .EnumerateObject()
                 .SelectMany(member =>
-                    Comparer.Equals(member.Name, path) ? [member.Value]
-                    : path.Length > member.Name.Length && Comparer.Equals(path[..(member.Name.Length + 1)], $"{member.Name}.")
-                        ? Find(member.Value, path[(member.Name.Length + 1)..])
+                    comparer.Equals(member.Name, path) ? [member.Value]
+                    : path.Length > member.Name.Length && comparer.Equals(path[..(member.Name.Length + 1)], $"{member.Name}.")
+                        ? Find(member.Value, path[(member.Name.Length + 1)..], comparer)
                     : []
                 );
 

@@ -1,4 +1,5 @@
 using System.Security.Claims;
+using PresenceTracker.Protocol.Presences;
 using PresenceTracker.SignalR.Access;
 
 namespace PresenceTracker.Host.Tokens;
@@ -36,4 +37,16 @@ internal sealed class HostAuthorizer(TokenSettings settings) : ClaimsPresenceAut
         string name,
         CancellationToken cancellationToken
     ) => IsBackend(caller.User) ? new(PresenceAccess.Allowed) : base.MaySendAsync(caller, topic, key, name, cancellationToken);
+
+    // Not UseUserName, which would remove the names that a backend chooses.
+    public override ValueTask<Meta> StampMetaAsync(
+        PresenceCaller caller,
+        string topic,
+        string key,
+        Meta meta,
+        CancellationToken cancellationToken
+    ) =>
+        IsBackend(caller.User)
+            ? new(meta)
+            : base.StampMetaAsync(caller, topic, key, settings.Profile.Fields.Apply(caller.User, meta), cancellationToken);
 }

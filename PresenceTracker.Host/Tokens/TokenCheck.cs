@@ -65,6 +65,12 @@ internal static partial class TokenCheck
     {
         output.WriteLine($"Accepted until {expiresAt:u}.");
         output.WriteLine($"user: {Json(user.FindFirstValue(ClaimTypes.NameIdentifier))}");
+        foreach (var (field, path) in settings.Profile.Selected)
+        {
+            var shown = user.FindFirstValue(field) is { } value ? Json(value) : $"none (the token has no {path} claim that is a string)";
+            output.WriteLine($"{field}: {shown}");
+        }
+
         if (user.FindFirstValue(ClaimsPresenceAuthorizer.ClaimType) is not { } claim)
         {
             output.WriteLine($"join: {Json(settings.DefaultTopics)} (from --jwt-topics; the token has no {settings.PresenceClaim} claim)");

@@ -21,6 +21,8 @@ internal sealed class TokenSettings
         HostOption.JwtAudience,
         HostOption.JwtAudienceClaim,
         HostOption.JwtUserClaim,
+        HostOption.JwtNameClaim,
+        HostOption.JwtAvatarClaim,
         HostOption.JwtPresenceClaim,
         HostOption.JwtTopics,
     ];
@@ -37,6 +39,8 @@ internal sealed class TokenSettings
     public required string AudienceClaim { get; init; }
 
     public required string UserClaim { get; init; }
+
+    public required ProfileClaims Profile { get; init; }
 
     public required string PresenceClaim { get; init; }
 
@@ -68,6 +72,7 @@ internal sealed class TokenSettings
             Audiences = reader.Read(HostOption.JwtAudience.Name, ClaimValues.Format, ClaimValues.Parse),
             AudienceClaim = ClaimName(HostOption.JwtAudienceClaim),
             UserClaim = ClaimName(HostOption.JwtUserClaim),
+            Profile = new(OptionalClaimName(HostOption.JwtNameClaim), OptionalClaimName(HostOption.JwtAvatarClaim)),
             PresenceClaim = ClaimName(HostOption.JwtPresenceClaim),
             RequiredClaims = rules,
             AllowsHttp = allowsHttp,
@@ -101,9 +106,10 @@ internal sealed class TokenSettings
 
         bool IsSet(HostOption option) => reader.Text(option.Name) is not null;
 
-        string ClaimName(HostOption option) =>
-            reader.Read(option.Name, "the name of one claim", text => ClaimValues.Parse(text)?.Items is [var name] ? name : null)
-            ?? option.Default;
+        string ClaimName(HostOption option) => OptionalClaimName(option) ?? option.Default;
+
+        string? OptionalClaimName(HostOption option) =>
+            reader.Read(option.Name, "the name of one claim", text => ClaimValues.Parse(text)?.Items is [var name] ? name : null);
     }
 
     public static string[] LinesOf(string text) =>

@@ -144,7 +144,7 @@ internal sealed class TokenValidator(TokenSettings settings, PublicKeys publicKe
             throw new TokenRejectedException("claims", $"{failed.Violation} (option: {HostOption.JwtRequiredClaims.Argument}).");
 
         var identity = new ClaimsIdentity(
-            [new Claim(ClaimTypes.NameIdentifier, id), token.GetClaim(JwtRegisteredClaimNames.Exp)],
+            [new Claim(ClaimTypes.NameIdentifier, id), token.GetClaim(JwtRegisteredClaimNames.Exp), .. settings.Profile.ReadFrom(claims)],
             TokenAuthentication.SchemeName
         );
 

@@ -136,7 +136,7 @@ internal sealed class AccessPolicy(
         }
     }
 
-    /// <summary>Asks the authorizer whether the meta may be shown, and then calls <see cref="StampMetaAsync"/>.</summary>
+    /// <summary>Asks the authorizer whether the meta may be shown, and then adds the trusted fields.</summary>
     /// <exception cref="PresenceRefusedException">The authorizer rejects the meta.</exception>
     public async ValueTask<Meta> CheckMetaAsync(PresenceCaller caller, string topic, string key, Meta meta, CancellationToken token)
     {
@@ -144,12 +144,15 @@ internal sealed class AccessPolicy(
         var access = await WaitAsync(authorizer.MayShowAsync(caller, topic, key, meta, token), token).ConfigureAwait(false)
             ?? throw NullResult(nameof(authorizer.MayShowAsync), "a PresenceAccess");
         access.Refusal?.Throw();
-        return await StampMetaAsync(caller, topic, key, meta, token).ConfigureAwait(false);
+        return await StampAsync(caller, topic, key, options.Value.Profile.Apply(caller.User, meta), token).ConfigureAwait(false);
     }
 
-    /// <summary>Returns the meta with the authorizer's trusted fields added. It does not call <c>MayShowAsync</c>.</summary>
+    /// <summary>Adds the trusted fields to a backend's meta, without <c>MayShowAsync</c>. Only its own key gets its name.</summary>
     /// <exception cref="PresenceRefusedException">The authorizer rejects the meta, or it does not have the required type.</exception>
-    public async ValueTask<Meta> StampMetaAsync(PresenceCaller caller, string topic, string key, Meta meta, CancellationToken token)
+    public ValueTask<Meta> StampMetaAsync(PresenceCaller caller, string topic, string key, Meta meta, CancellationToken token) =>
+        StampAsync(caller, topic, key, key == caller.UserId ? options.Value.Profile.Apply(caller.User, meta) : meta, token);
+
+    private async ValueTask<Meta> StampAsync(PresenceCaller caller, string topic, string key, Meta meta, CancellationToken token)
     {
         meta = tracker.WithJsonOptions(meta);
         var stamped = await WaitAsync(authorizer.StampMetaAsync(caller, topic, key, meta, token), token).ConfigureAwait(false)

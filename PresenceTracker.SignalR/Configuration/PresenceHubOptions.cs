@@ -258,6 +258,8 @@ public sealed class PresenceHubOptions
 
     internal bool HasUserIdSelector => _userIdSelector is not null;
 
+    internal ProfileFields Profile { get; private set; } = new();
+
     internal RequiredMetas RequiredMetas { get; } = new();
 
     /// <summary>
@@ -285,6 +287,31 @@ public sealed class PresenceHubOptions
     {
         ArgumentNullException.ThrowIfNull(selector);
         _userIdSelector = selector;
+        return this;
+    }
+
+    /// <summary>
+    /// Publishes an authenticated user's display name as the meta field <c>name</c>, which the custom elements and Blazor's default lists
+    /// show. It replaces the client's value on every endpoint and in Blazor, before the authorizer's <c>StampMetaAsync</c>. Over HTTP, it
+    /// applies only if the key is the caller's user ID. By default, no name is published.
+    /// </summary>
+    /// <param name="selector">
+    /// Returns the value, or null or blank text to remove the field. It is called on any thread, for each join, update and new token of an
+    /// authenticated user. If it throws, that operation fails.
+    /// </param>
+    public PresenceHubOptions UseUserName(Func<ClaimsPrincipal, string?> selector)
+    {
+        ArgumentNullException.ThrowIfNull(selector);
+        Profile = Profile with { Name = selector };
+        return this;
+    }
+
+    /// <summary>Like <see cref="UseUserName"/>, for the meta field <c>avatar</c>: the URL of the user's picture.</summary>
+    /// <inheritdoc cref="UseUserName" path="/param"/>
+    public PresenceHubOptions UseUserAvatar(Func<ClaimsPrincipal, string?> selector)
+    {
+        ArgumentNullException.ThrowIfNull(selector);
+        Profile = Profile with { Avatar = selector };
         return this;
     }
 

@@ -147,7 +147,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
         // The metas of a Blazor page come from the application's code, so they are trusted.
         var spec = attempt.Change.Next!;
         if (session.Kind == ClientKind.Blazor)
-            return spec.Meta;
+            return AddProfile(caller, spec);
 
         try
         {
@@ -162,6 +162,20 @@ internal sealed class SessionAuthorizer(ClientSession session)
             else
                 session.Registry.LogUpdateFailed(failure, LogText.Escape(spec.Topic!));
             throw;
+        }
+    }
+
+    private Meta AddProfile(PresenceCaller caller, SubscriptionSpec spec)
+    {
+        try
+        {
+            return session.Registry.Options.Profile.Apply(caller.User, spec.Meta);
+        }
+        catch (Exception failure) when (failure is not PresenceException)
+        {
+            // The application's own exception would end the page's circuit.
+            session.Registry.LogProfileFailed(failure, LogText.Escape(spec.Topic!));
+            throw Refusal.CheckFailed.ToException();
         }
     }
 

@@ -203,6 +203,9 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     )]
     public partial void LogStampFailed(Exception exception, string topic);
 
+    [LoggerMessage(3062, LogLevel.Error, "UseUserName or UseUserAvatar failed for a Blazor page in '{Topic}'. The join will be retried")]
+    public partial void LogProfileFailed(Exception exception, string topic);
+
     [LoggerMessage(3043, LogLevel.Error, "The authorizer failed to check a delayed meta update in '{Topic}'. The subscription was ended")]
     public partial void LogUpdateFailed(Exception exception, string topic);
 

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Components.Rendering;
 using Microsoft.AspNetCore.Components.Web;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.Blazor;
 
@@ -62,6 +63,27 @@ public sealed class PageStateTests : WebServerTest
     public async Task A_page_carries_no_presences_unless_the_application_opts_in() =>
         Assert.Empty((await PrerenderAsync(await StartAsync(persists: false), RenderMode.InteractiveWebAssembly)).Values);
 
+    [Theory]
+    [InlineData(true, null, "Bob Ray")]
+    [InlineData(true, false, "bob")]
+    [InlineData(false, null, "bob")]
+    [InlineData(false, true, "Bob Ray")]
+    public async Task A_default_list_in_the_browser_shows_names_as_the_server_does(bool usesNames, bool? showNames, string shown)
+    {
+        var app = await StartAsync(persists: false, configure: usesNames ? options => options.UseUserName(_ => "Ann") : null);
+        await app.Tracker.UpdateAsync(Room, "bob", Owner.Connection("bob"), new { name = "Bob Ray" });
+        var (request, state) = (CircuitOf(app), new PageState(RenderMode.InteractiveWebAssembly));
+        await using var prerendered = new PrerenderedPage(request);
+        await prerendered.RenderAsync(new DefaultView(showNames));
+        await prerendered.ShowsAsync($"<li>{shown}</li>");
+        await request.GetRequiredService<ComponentStatePersistenceManager>().PersistStateAsync(state, prerendered);
+
+        var page = await OpenAsync(DisposeAfterTest(InteractivePage.BrowserServices(app, "ann")), state);
+        await page.RenderAsync(new DefaultView(showNames));
+
+        await page.ShowsAsync($"<li>{shown}</li>");
+    }
+
     [Fact]
     public async Task A_resumed_circuit_reports_missed_messages()
     {
@@ -79,9 +101,9 @@ public sealed class PageStateTests : WebServerTest
         await resumed.ShowsOnlyAsync("typing()chat(missed,:loaded)");
     }
 
-    private async Task<HubApp> StartAsync(bool asksAuthorizer = true, bool persists = true)
+    private async Task<HubApp> StartAsync(bool asksAuthorizer = true, bool persists = true, Action<PresenceHubOptions>? configure = null)
     {
-        var app = await HubApp.StartAsync(authorizer: _authorizer, map: HubApp.SignInByQuery, add: services =>
+        var app = await HubApp.StartAsync(authorizer: _authorizer, map: HubApp.SignInByQuery, configure: configure, add: services =>
         {
             var blazor = services.AddRazorComponents().AddInteractiveServerComponents().AddPresence();
             if (asksAuthorizer)
@@ -127,6 +149,15 @@ public sealed class PageStateTests : WebServerTest
         public Task<IDictionary<string, byte[]>> GetPersistedStateAsync() => Task.FromResult<IDictionary<string, byte[]>>(Values);
 
         public Task PersistStateAsync(IReadOnlyDictionary<string, byte[]> state) => Task.FromResult(Values = new(state));
+    }
+
+    private sealed class DefaultView(bool? showNames) : ComponentBase
+    {
+        protected override void BuildRenderTree(RenderTreeBuilder builder) =>
+            builder.AddContent(
+                0,
+                ChatPage.Component<PresenceView>(_ => { }, ("Topic", Room), ("WatchOnly", true), ("ShowNames", showNames))
+            );
     }
 
     private sealed class AllComponents : ComponentBase

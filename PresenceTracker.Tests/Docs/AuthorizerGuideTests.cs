@@ -36,11 +36,21 @@ public sealed class AuthorizerGuideTests : WebServerTest
     [Fact]
     public async Task The_stamped_name_is_not_the_email_address_that_Identity_uses_as_a_name()
     {
-        var app = await StartAsync(Authorization("StampMetaAsync"));
+        var app = await StartAsync(Example.InGuide("enrichment.md")[0]);
 
         await (await ConnectAsync(app, "ann")).JoinAsync(Room, "ann", new { name = "forged" });
 
         Assert.Equal("""{"name":"Ann Lee"}""", $"{Assert.Single(app.Tracker.List(Room)).Meta}");
+    }
+
+    [Fact]
+    public async Task A_client_cannot_forge_a_stamped_role()
+    {
+        var app = await StartAsync(Authorization("StampMetaAsync"));
+
+        await (await ConnectAsync(app, "ann")).JoinAsync(Room, "ann", new { isStaff = true });
+
+        Assert.Equal("""{"isStaff":false}""", $"{Assert.Single(app.Tracker.List(Room)).Meta}");
     }
 
     [Fact]

@@ -14,6 +14,8 @@ public sealed class TokenCheckTests
     [InlineData("""{"https://a.example/p":{"join":["a"]},"presence":1}""", """join: ["a"]""", "--jwt-presence-claim=https://a.example/p")]
     [InlineData("""{"presence":{"join":["*"]}}""", "join: []", "--jwt-presence-claim=other")]
     [InlineData("""{"user_id":9007199254740993}""", "user: \"9007199254740993\"", "--jwt-user-claim=user_id")]
+    [InlineData("""{"https://a.example/name":"Ann"}""", "name: \"Ann\"", "--jwt-name-claim=https://a.example/name")]
+    [InlineData("""{"picture":{"url":"/a.png"}}""", "avatar: none (the token has no picture claim", "--jwt-avatar-claim=picture")]
     [InlineData("""{"sub":7}""", "user: \"7\"")]
     [InlineData("""{"exp":1900000000000}""", "until 9999")]
     [InlineData("""{"aud":"b/"}""", "user: \"ann\"", "--jwt-audience=a; b")]

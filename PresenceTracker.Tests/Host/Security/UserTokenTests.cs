@@ -295,6 +295,34 @@ public sealed class UserTokenTests(UserTokenTests.TokenHost host) : IClassFixtur
         Assert.Equal((HttpStatusCode.Unauthorized, HttpStatusCode.OK), (write.StatusCode, read.StatusCode));
     }
 
+    [Fact]
+    public async Task The_selected_claims_replace_the_name_and_avatar_of_a_user_but_not_those_of_a_backend()
+    {
+        string[] claims = ["--jwt-name-claim=profile.full_name", "--jwt-avatar-claim=picture"];
+        await using var node = await HostNode.StartAsync([
+            "--api-key",
+            ApiKey,
+            "--jwt-secret",
+            TestJwts.Secret,
+            "--jwt-topics=*",
+            .. claims,
+        ]);
+        (string Token, string Meta)[] cases =
+        [
+            (TestJwts.Hs256("""{"profile":{"full_name":"Ann"},"picture":"/a.png"}"""), """{"name":"Ann","avatar":"/a.png"}"""),
+            (TestJwts.Hs256("""{"name":"Other","picture":7}"""), "{}"),
+            (TestJwts.Hs256("""{"profile":{"full_name":"Ann"},"presence":{"join":["*"],"meta":{"name":"A"}}}"""), """{"name":"A"}"""),
+            (ApiKey, """{"name":"Boss","avatar":"/b.png"}"""),
+        ];
+
+        foreach (var (index, (token, meta)) in cases.Index())
+        {
+            await using var client = await SignalRClient.ConnectAsync(new Uri(node.Hub, $"?access_token={token}"));
+            await client.JoinAsync($"room:{index}", "ann", new { name = "Boss", avatar = "/b.png" });
+            Assert.Equal(meta, $"{Assert.Single(node.Tracker.List($"room:{index}")).Meta}");
+        }
+    }
+
     private Task<SignalRClient> ConnectAsync(string token) => SignalRClient.ConnectAsync(new Uri(Node.Hub, $"?access_token={token}"));
 
     private Task<SocketClient> ConnectRealtimeAsync() =>
