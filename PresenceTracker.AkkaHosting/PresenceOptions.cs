@@ -27,6 +27,9 @@ public sealed class PresenceOptions
     /// <summary>How long a presence stays listed after its connection is lost. At most 24 hours. Default: 3 seconds.</summary>
     public TimeSpan? LeaveGrace { get; set; }
 
+    /// <inheritdoc cref="PresenceTrackerOptions.LeaseHandover"/>
+    public bool? LeaseHandover { get; set; }
+
     /// <inheritdoc cref="PresenceTrackerOptions.JsonSerializerOptions"/>
     public JsonSerializerOptions? JsonSerializerOptions { get; set; }
 
@@ -82,6 +85,7 @@ public sealed class PresenceOptions
         Add("previous-token", PreviousToken);
         Add("shards", Shards?.ToString(CultureInfo.InvariantCulture), nameof(Shards));
         Add("leave-grace", LeaveGrace?.TotalMilliseconds.ToString("0 'ms'", CultureInfo.InvariantCulture), nameof(LeaveGrace));
+        Add("lease-handover", LeaseHandover?.ToString().ToLowerInvariant(), nameof(LeaseHandover));
         Add("membership.kind", membershipKind, nameof(Membership));
         Add("cluster.role", Role);
         Add("cluster.gateway", Gateway?.ToString().ToLowerInvariant(), nameof(Gateway));

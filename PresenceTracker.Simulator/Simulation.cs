@@ -55,6 +55,8 @@ internal sealed class Simulation
             Include(DepartureSimulation.Run(seed, isTraced, trace));
         if (report.HasPassed && seed % StallSimulation.SeedInterval == 0)
             Include(StallSimulation.Run(seed, isTraced, trace));
+        if (report.HasPassed && seed % LeaseHandoverSimulation.SeedInterval == 0)
+            Include(LeaseHandoverSimulation.Run(seed, isTraced, trace));
         return report;
 
         void Include(RunReport extra)

@@ -33,7 +33,8 @@ public sealed partial class Tracker
     /// <summary>
     /// Leaves the cluster gracefully and stops the tracker. Other nodes remove this node's presences with the reason
     /// <see cref="LeaveReason.NodeLeft"/>. A presence that has a leave grace (time for its user to reconnect) is removed after that time,
-    /// or within 60 seconds while this node's users are arriving on other nodes. Any other is removed immediately.
+    /// or within 60 seconds while this node's users are arriving on other nodes. Any other is removed immediately, except the
+    /// leases that <see cref="PresenceTrackerOptions.LeaseHandover"/> moves to another node first.
     /// </summary>
     /// <remarks>After closing the store, waits up to 3 seconds for peers to acknowledge messages and last-seen times.</remarks>
     public async Task LeaveAsync(CancellationToken cancellationToken = default)
@@ -42,7 +43,9 @@ public sealed partial class Tracker
         NotifyStopping();
         if (Lifecycle.TryEnterLeaving())
         {
-            // The handlers go first, because the application can still publish messages while they run.
+            await _leaseHandover.RunAsync().ConfigureAwait(false);
+
+            // The handlers go next, because the application can still publish messages while they run.
             await RaiseAsync(Departing + Leaving).ConfigureAwait(false);
             if (_runtime.Shards.IsCompleted)
             {
@@ -86,6 +89,7 @@ public sealed partial class Tracker
     /// <inheritdoc cref="MembershipInput.WithdrawalRequested"/>
     private async Task WithdrawAsync()
     {
+        await _leaseHandover.RunAsync().ConfigureAwait(false);
         await RaiseAsync(Departing).ConfigureAwait(false);
         _runtime.Store?.OnWithdrawn();
         _runtime.TellUnlessTerminated(Part.Coordinator, new MembershipInput.WithdrawalRequested());

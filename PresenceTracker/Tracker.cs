@@ -33,6 +33,7 @@ public sealed partial class Tracker
     private readonly StartupQueue _earlyMessages;
     private readonly Action<string> _connectionLost;
     private readonly LeaseForwarding _leases;
+    private readonly LeaseHandoverRequests _leaseHandover;
     private readonly ReauthorizationRequests _reauthorizations;
     private readonly RequestCheck _check;
 
@@ -49,6 +50,7 @@ public sealed partial class Tracker
         );
         _connectionLost = ConnectionLost;
         _leases = new LeaseForwarding(runtime, _shards);
+        _leaseHandover = new LeaseHandoverRequests(runtime);
         _reauthorizations = new ReauthorizationRequests(runtime, _leases);
         _check = new RequestCheck(runtime.Settings);
     }

@@ -56,6 +56,7 @@ spec:
             - { name: PRESENCE_NODE_PUBLIC_HOST, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: PRESENCE_DISCOVERY_DNS, value: "presence-nodes:4053" }
             - { name: PRESENCE_HUB_DRAIN_TIMEOUT, value: 20s }
+            - { name: PRESENCE_LEASE_HANDOVER, value: "true" }
             - { name: PRESENCE_API_KEY, valueFrom: { secretKeyRef: { name: presence, key: api-key } } }
             - { name: PRESENCE_TOKEN, valueFrom: { secretKeyRef: { name: presence, key: token } } }
             # The Secret has these keys only during a rotation. See docs/operations/secret-rotation.md.

@@ -184,6 +184,7 @@ internal static class ScenariosCommand
                         parsed.GetValue(servers),
                         parsed.GetValue(host)?.FullName
                     ),
+                    new LeaseDeployScenario(parsed.GetValue(host)?.FullName),
                     new DeployScenario(
                         DeployKind.Application,
                         Clients(parsed) ?? DeployScenario.ApplicationClientsDefault,

@@ -27,6 +27,14 @@ public sealed class RedisDeploymentTests(ITestOutputHelper output)
         Assert.All(cluster.Logs, log => Assert.DoesNotContain("fail:", log, StringComparison.Ordinal));
     }
 
+    [RedisFact]
+    public async Task Leases_stay_listed_during_a_rolling_deployment()
+    {
+        await using var hosts = await RedisHosts.StartAsync(machines: null, "--lease-handover");
+
+        await LeasedUsers.AssertStayListedDuringRestartsAsync(hosts.Cluster);
+    }
+
     [Fact]
     public async Task A_crash_causes_one_notice_and_a_deployment_a_minute_later_causes_none()
     {

@@ -22,8 +22,8 @@ internal sealed class RedisHosts : ILinkFaults, IAsyncDisposable
     public bool HasPairLinks => false;
 
     /// <param name="machines">Namespaces, which then cannot reach each other; null to use this machine's network.</param>
-    public static Task<RedisHosts> StartAsync(NamespaceNetwork? machines) =>
-        new RedisHosts(machines).StartedAsync(hosts => hosts.LaunchAsync());
+    public static Task<RedisHosts> StartAsync(NamespaceNetwork? machines, params string[] arguments) =>
+        new RedisHosts(machines).StartedAsync(hosts => hosts.LaunchAsync(arguments));
 
     public async Task BreakAsync(PlannedDisturbance fault)
     {
@@ -50,7 +50,7 @@ internal sealed class RedisHosts : ILinkFaults, IAsyncDisposable
         _secrets.Dispose();
     }
 
-    private async Task LaunchAsync()
+    private async Task LaunchAsync(string[] arguments)
     {
         _redis = await ManagedRedis.StartAsync();
         for (var index = 0; index < Count; index++)
@@ -62,7 +62,7 @@ internal sealed class RedisHosts : ILinkFaults, IAsyncDisposable
             var url = $"redis://{user}:Hunter2@{_names[index].EndPoint}";
             var (variable, value) = index == 0 ? ("PRESENCE_REDIS_FILE", _secrets.Write("redis", $"{url}\n")) : ("PRESENCE_REDIS", url);
             Cluster.Launch(
-                new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), [], "--insecure")
+                new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), [], ["--insecure", .. arguments])
                 {
                     Variables = new Dictionary<string, string>
                     {

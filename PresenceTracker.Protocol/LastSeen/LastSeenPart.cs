@@ -156,7 +156,7 @@ public sealed class LastSeenPart
             {
                 InferFromDeparture(presence, reason, since, now);
             }
-            else if (!IsErasedTimeout(presence, reason, now))
+            else if (!IsErasedTimeout(presence, reason, now) && !IsMovedLease(presence, reason))
             {
                 AwaitReport(key, new SeenLeave(presence.Node, since, now), now);
             }
@@ -314,6 +314,9 @@ public sealed class LastSeenPart
             at = 0;
         _table.Merge(key, new LastSeenValue(Math.Clamp(known.Rank + 1, listedAt, UtcTicks.Max), at), source: 0, now);
     }
+
+    // A handover is no sign of life. The time comes from the two holders, or from the leave of the new presence.
+    private static bool IsMovedLease(Presence presence, LeaveReason? reason) => presence.Term > 0 && reason == LeaveReason.Replaced;
 
     // The timed-out user may have been erased after their last sign of life. Only their own node knows, so record nothing here.
     private bool IsErasedTimeout(Presence presence, LeaveReason? reason, long now) =>

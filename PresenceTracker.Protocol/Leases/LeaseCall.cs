@@ -38,6 +38,9 @@ public sealed record LeaseCall(
     /// <summary>The new <see cref="Presence.SinceUnixSeconds"/>, if the visibility changes.</summary>
     public long Since { get; init; }
 
+    /// <summary>For an update, the ref that the presence must still have; null for any.</summary>
+    public string? ExpectedRef { get; init; }
+
     public bool IsEnd => Duration == TimeSpan.Zero;
 
     /// <summary>An upper bound of the bytes that this call takes in a message.</summary>
@@ -46,6 +49,7 @@ public sealed record LeaseCall(
         + Encoding.UTF8.GetByteCount(Id.Topic)
         + Encoding.UTF8.GetByteCount(Id.Key)
         + Encoding.UTF8.GetByteCount(Id.Owner)
+        + (ExpectedRef?.Length ?? 0)
         + (Meta?.Utf8.Length ?? 0);
 
     /// <summary>Returns the operation that the holder carries out for the call.</summary>
@@ -53,7 +57,7 @@ public sealed record LeaseCall(
     public WriteOperation ToOperation(Func<string> nextRef) =>
         this switch
         {
-            { IsUpdate: true } => new WriteOperation.Update(Id, nextRef(), Meta!, ExpectedRef: null),
+            { IsUpdate: true } => new WriteOperation.Update(Id, nextRef(), Meta!, ExpectedRef),
             { IsEnd: false } => new WriteOperation.Renew(Id, nextRef(), Meta, RenewUntil, Duration)
             {
                 IsInvisible = IsInvisible,
@@ -64,6 +68,14 @@ public sealed record LeaseCall(
         };
 
     public static LeaseCall Renewal(PresenceId id, TimeSpan duration, Meta? meta) => new(id, duration, meta);
+
+    /// <summary>The renewal for a track operation. It has the meta only if the caller wants to update it.</summary>
+    public static LeaseCall Renewal(WriteOperation.Track track) =>
+        new(track.Id, track.Lease, track.OrUpdate ? track.Meta : null)
+        {
+            IsInvisible = track.IsInvisible,
+            Since = track.IsInvisible is null ? 0 : track.Since,
+        };
 
     public static LeaseCall End(PresenceId id) => new(id, TimeSpan.Zero, Meta: null);
 

@@ -102,7 +102,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         }
     }
 
-    private bool IsPeer(NodeId node) => _peers.TryGetValue(node.Address, out var peer) && peer == node;
+    internal bool IsPeer(NodeId node) => _peers.TryGetValue(node.Address, out var peer) && peer == node;
 
     private bool IsValidSender(NodeId from, LeaseMessage message) =>
         message is LeaseMessage.LeaseAnswer ? _peers.TryGetValue(from.Address, out var peer) && IsAnswerOf(peer, from) : IsPeer(from);

@@ -59,7 +59,7 @@ public enum LeaseViolation
     /// <summary>This node does not see the sender as up or suspect.</summary>
     NotAPeer = 0,
 
-    /// <summary>A request has no calls, or more calls than one message may hold.</summary>
+    /// <summary>A request has no calls, more calls than one message may hold, or presences that its shard cannot take over.</summary>
     MalformedRequest = 1,
 
     /// <summary>More requests wait here at once than one node may have outstanding.</summary>

@@ -2,11 +2,12 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Leases;
 
-/// <summary>A request to the node that tracks some presences (their holder), or its answer. The wire format has exactly these.</summary>
+/// <summary>A request to the node that tracks some presences (their holder), or its answer.</summary>
+/// <remarks>The wire format has exactly these, and the kinds of <see cref="Handovers.HandoverMessage"/>.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record LeaseMessage
 {
-    private LeaseMessage() { }
+    private protected LeaseMessage() { }
 
     /// <summary>Asks the holder to renew, update or end these leases (presences that expire unless they are renewed).</summary>
     /// <param name="Token">Repeated in the answer.</param>

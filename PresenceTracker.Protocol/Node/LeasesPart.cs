@@ -1,3 +1,4 @@
+using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Replication;
@@ -31,6 +32,16 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     {
         switch (message)
         {
+            case LeaseInput.MessageReceived(var from, HandoverMessage handover) when _core.IsPeer(from):
+                PassToShard(from, handover, context);
+                break;
+            case SendHandoverMessage(var to, var handover):
+                if (_core.IsPeer(to))
+                    context.Execute(new LeaseEffect.SendMessage(to, handover));
+                break;
+            case RelayedStep relayed:
+                Relay(relayed, context);
+                break;
             case LeaseInput input:
                 Handle(input, context);
                 break;
@@ -62,6 +73,24 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
             MembershipEffect.NodeRenamed(var old, var record) => [new LeaseInput.PeerGone(old), new LeaseInput.PeerUp(record.Node)],
             _ => [],
         };
+
+    private void PassToShard(NodeId from, HandoverMessage message, IPartContext context)
+    {
+        if (message.Shard >= shardCount || (message is HandoverMessage.Offer offer && !offer.Leases.All(IsLeaseOfShard)))
+            context.Execute(new LeaseEffect.ReportViolation(LeaseViolation.MalformedRequest, from));
+        else if (_haveShardsStarted)
+            context.Tell(Part.Shard0 + message.Shard, new HandoverMessageReceived(from, message, nextRef));
+
+        bool IsLeaseOfShard(OfferedLease lease) =>
+            LeaseHandover.AppliesTo(lease.Id) && StableHash.ShardOf(lease.Id.Topic, shardCount) == message.Shard;
+    }
+
+    private void Relay(RelayedStep relayed, IPartContext context)
+    {
+        Forward(new ForwardedStep(relayed.Step, IsAwaited: () => true, Complete: Reply, Reject: _ => Reply()), context);
+
+        void Reply() => context.Tell(Part.Shard0 + relayed.Shard, relayed);
+    }
 
     private void Handle(LeaseInput input, IPartContext context)
     {

@@ -93,6 +93,9 @@ internal sealed class OwnerCleanup(OwnerGone notice, ImmutableArray<WriteOperati
 
     public bool IsLast => total is not null;
 
+    public OwnerCleanup With(IEnumerable<PresenceId> more) =>
+        new(Notice, [.. Operations.Union(more.Where(id => Notice.AppliesTo(id)).Select(Notice.EndOf))], total);
+
     public OwnerCleanup Without(Func<PresenceId, bool> isExcluded) =>
         new(Notice, Operations.RemoveAll(operation => isExcluded(operation.Id)), total);
 

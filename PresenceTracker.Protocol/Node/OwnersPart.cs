@@ -87,21 +87,27 @@ public sealed class OwnersPart(int shardCount)
             case WriteOperation.Renew renew when result.Presence is { } presence:
                 Put(presence, renew.Lease, result.RenewedAt, now);
                 break;
+            case WriteOperation.TakeOver { Lease.Duration: var duration } when result.Presence is { } presence:
+                Put(presence, duration, result.RenewedAt, startsAt: result.RenewedAt);
+                break;
             case WriteOperation.Update
             or WriteOperation.Refresh
             or WriteOperation.SetInvisible when result.Result.Status == TrackStatus.Updated:
                 _owned.Update(result.Presence!);
                 break;
-            case WriteOperation.Untrack or WriteOperation.EndLease: // These always end the presence. The next three can leave it listed.
-            case WriteOperation.Disconnect or WriteOperation.Expire or WriteOperation.EndLeaseAgain when result.Presence is null:
+            case WriteOperation.Untrack or WriteOperation.EndLease: // These always end the presence. The next four can leave it listed.
+            case WriteOperation.Disconnect
+            or WriteOperation.Expire
+            or WriteOperation.EndLeaseAgain
+            or WriteOperation.Release when result.Presence is null:
                 Remove(operation.Id, context);
                 break;
         }
     }
 
-    /// <param name="lease">How long the lease lasts from now; zero for a connection.</param>
+    /// <param name="lease">How long the lease lasts from <paramref name="startsAt"/>; zero for a connection.</param>
     /// <param name="renewedAt">When the shard renewed the lease. The request to expire the lease names this time.</param>
-    private void Put(Presence presence, TimeSpan lease, MonotonicTime renewedAt, MonotonicTime now)
+    private void Put(Presence presence, TimeSpan lease, MonotonicTime renewedAt, MonotonicTime startsAt)
     {
         if (lease == TimeSpan.Zero)
         {
@@ -115,7 +121,7 @@ public sealed class OwnersPart(int shardCount)
         // This class may have asked to end the lease before it learned of the renewal. The shard knows of it, and ignores that request.
         owned.IsEnding = false;
         owned.RenewedAt = renewedAt;
-        _leases.Set(owned, now + lease);
+        _leases.Set(owned, startsAt + lease);
     }
 
     private void Remove(PresenceId id, IPartContext context)
@@ -143,7 +149,10 @@ public sealed class OwnersPart(int shardCount)
 
         foreach (var (batch, isLast) in Batches(byIsEnding[false]))
         {
-            var presences = batch.Select(owned => new ReplayedPresence(owned.Presence, owned.RenewedAt, owned.IsDisconnected));
+            var presences = batch.Select(owned => new ReplayedPresence(owned.Presence, owned.RenewedAt, owned.IsDisconnected)
+            {
+                Lease = (owned.Deadline?.At - owned.RenewedAt) ?? TimeSpan.Zero,
+            });
             context.Tell(Part.Shard0 + shard, new ReplicationInput.Replayed(epoch, [.. presences], isLast));
         }
     }

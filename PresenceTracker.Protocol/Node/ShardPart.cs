@@ -1,4 +1,5 @@
 using PresenceTracker.Protocol.Gossip;
+using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.LastSeen;
 using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Replication;
@@ -25,6 +26,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     private readonly List<ReplicationEffect> _effects = [];
     private ShardRequests _requests = new(_ => []);
     private List<ShardRequest> _unanswered = [];
+    private LeaseHandover? _handover;
     private object? _currentMessage;
     private bool _isHandling;
 
@@ -41,12 +43,14 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         if (identity.IsDown)
         {
             Core = null;
+            _handover?.Stop(context);
             TakeUnanswered().ForEach(request => request.Fail(new RequestFault.StaysDown(identity.Shard), context));
             return;
         }
 
         _effects.Clear();
         Core = new ReplicationCore(options, identity.BeginEpoch(), published());
+        _handover?.BeginEpoch(Core);
         Handle(new ReplicationInput.Started(), context);
 
         // If the epoch crashes before this line, these requests wait for the next epoch.
@@ -71,7 +75,10 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         switch (message)
         {
             case ShardRequest request:
-                AddToBatch(request, context);
+                AddToBatch(
+                    _handover is not null && request is OwnerCleanup cleanup ? _handover.WithOfferedLeases(cleanup) : request,
+                    context
+                );
                 if (_requests.IsFull)
                     WriteBatch(context);
                 break;
@@ -88,6 +95,19 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 break;
             case DeparturesRequested requested:
                 ReportDepartures(requested, context);
+                break;
+            case LeaseHandoverRequested requested:
+                _handover ??= new LeaseHandover(new HandoverPeers(requested.Nodes), Core!);
+                _handover.Receive(message, context);
+                break;
+            case HandoverMessageReceived(var from, HandoverMessage.Offer offer, var nextRef):
+                AddToBatch(new OfferRequest(from, offer, isStopping: _handover is not null, nextRef, () => Core!), context);
+                break;
+            case HandoverMessageReceived(var from, HandoverMessage.ProgressRequest(var replica), _):
+                HandoverPeers.Send(from, new HandoverMessage.Progress(replica, Core!.Set.PositionOf(replica)?.Context ?? 0), context);
+                break;
+            case HandoverMessageReceived or RelayedStep or LeaseHandover.Tick:
+                _handover?.Receive(message, context);
                 break;
             default:
                 throw InvariantViolationException.UnknownMessage(this, message);
@@ -119,6 +139,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     /// <summary>Fails all pending requests, because the node is stopping.</summary>
     public void Stop(IPartContext context)
     {
+        _handover?.Stop(context);
         if (!identity.IsDown)
             EndEpoch(new RequestFault.NodeStopped(), context);
     }
@@ -164,6 +185,12 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
             case ShardRequest request:
                 request.Fail(fault, context);
                 break;
+            case LeaseHandoverRequested when fault is RequestFault.Crashed(var shard, _):
+                context.Tell(Part.Shard0 + shard, message);
+                break;
+            case LeaseHandoverRequested requested:
+                requested.Complete(0); // Other nodes no longer list the presences of a shard that stays down.
+                break;
             case DeparturesRequested:
                 context.Tell(Part.LastSeen, new ShardDepartures([], []));
                 break;
@@ -203,6 +230,8 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         _effects.Clear();
         NotifyOwners(context);
         _isHandling = false;
+        if (input is not ReplicationInput.Ended)
+            _handover?.Advance(now, context);
     }
 
     private void Execute(ReplicationEffect effect, IPartContext context)
@@ -217,7 +246,10 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 var request = _requests.Complete(written);
                 if (request is OwnerGone)
                     NotifyOwners(context);
-                request.Complete(written.Results, context);
+                if (_handover is null)
+                    request.Complete(written.Results, context);
+                else
+                    _handover.OnWritten(request, written.Results, context);
                 break;
             case ReplicationEffect.WriteRejected(var token):
                 _requests.Reject(token).Fail(new RequestFault.QueueFull(options.WaitingOperationsMax), context);

@@ -118,13 +118,7 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
         for (var index = 0; index < operations.Count; index++)
         {
             if (operations[index] is WriteOperation.Track { IsLease: true } track && HolderOf(track.Id) is { } holder)
-            {
-                // Send the meta only if the caller wants to update it.
-                var call = LeaseCall.Renewal(track.Id, track.Lease, track.OrUpdate ? track.Meta : null);
-                if (track.IsInvisible is not null)
-                    call = call with { IsInvisible = track.IsInvisible, Since = track.Since };
-                yield return (index, holder, call);
-            }
+                yield return (index, holder, LeaseCall.Renewal(track));
         }
     }
 

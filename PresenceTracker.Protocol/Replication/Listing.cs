@@ -1,3 +1,4 @@
+using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.Membership.FailureDetection;
 
 namespace PresenceTracker.Protocol.Replication;
@@ -37,6 +38,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     private readonly LookupSet<Presence> _superseded = new(ReferenceEqualityComparer.Instance);
 
     public ulong Version => _readable.Version;
+
+    /// <summary>Whether a local lease stays listed beside a newer copy, until <see cref="LeaseHandover"/> releases it.</summary>
+    public bool IsHandingOver { get; set; }
 
     public Arrivals Arrivals { get; } = new();
 
@@ -366,7 +370,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
             if (present.Replica == self)
             {
-                isOwnOlder = true;
+                isOwnOlder = !IsHandingOver || !LeaseHandover.AppliesTo(present.Id) || (newest.IsInvisible && !present.IsInvisible);
             }
             else if (_holds.Remove(present) is { } heldFor)
             {

@@ -1,31 +1,40 @@
+using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.Leases;
 
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
 /// Applies a shard's writes to leases: presences that expire unless they are renewed. The node that wrote a lease is its <em>holder</em>. A
-/// new holder gives the lease a higher <em>term</em> (a counter), and if several nodes hold it, the highest term wins. <c>_renewedAt</c>
+/// new holder gives the lease a higher <em>term</em> (a counter), and if several nodes hold it, the highest term wins. <c>_renewals</c>
 /// covers the leases held here. <c>_ended</c> covers those that were ended through this node, whichever node holds them: an unreachable
 /// holder misses the end, so it is resent when that holder or its lease reappears.
 /// </summary>
 internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
 {
-    private readonly LookupTable<PresenceId, MonotonicTime> _renewedAt = new();
+    // Keeps a lease that is tracked just before a withdrawal listed until its offer has arrived.
+    private static readonly TimeSpan ProvisionalGrace = TimeSpan.FromSeconds(1);
+
+    private readonly LookupTable<PresenceId, (MonotonicTime At, TimeSpan Duration)> _renewals = new();
     private readonly EndedLeases _ended = new(options.EndedLeasesMax, options.EndedLeasesKeptFor);
     private int _forgotten;
 
     /// <summary>When the local lease was tracked or renewed last; 0 if there is none.</summary>
-    public MonotonicTime RenewedAt(PresenceId id) => _renewedAt.TryGet(id, out var at) ? at : default;
+    public MonotonicTime RenewedAt(PresenceId id) => RenewalOf(id).At;
 
-    public void Forget(PresenceId id) => _renewedAt.Remove(id);
+    /// <remarks>The time is negative if the lease was handed over, and last renewed before this node's clock began.</remarks>
+    public (MonotonicTime At, TimeSpan Duration) RenewalOf(PresenceId id) => _renewals.TryGet(id, out var renewal) ? renewal : default;
+
+    public void Forget(PresenceId id) => _renewals.Remove(id);
 
     public TrackResult Track(WriteOperation.Track track, MonotonicTime now)
     {
-        _renewedAt[track.Id] = now;
+        _renewals[track.Id] = (now, track.Lease);
         if (set.GetLocal(track.Id) is null)
         {
             // If this lease was ended here earlier, keep remembering that: a partitioned node may still hold it under an older term.
             var term = set.NextTerm(track.Id);
+            if (set.Listing.IsHandingOver && LeaseHandover.AppliesTo(track.Id))
+                (track, term) = AsProvisional(track, term, now);
             _ended.TrackedAgain(track.Id, term);
             return set.Track(track, term);
         }
@@ -44,6 +53,37 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
             IsInvisible = renew.IsInvisible,
         };
         return Track(track, now);
+    }
+
+    public TrackResult TakeOver(WriteOperation.TakeOver takeOver, MonotonicTime now)
+    {
+        var (id, lease) = (takeOver.Id, takeOver.Lease);
+        var renewedAt = new MonotonicTime(Math.Min(lease.ExpiresAt.Ticks - lease.Duration.Ticks, now.Ticks));
+        var hasEnded = lease.ExpiresAt <= now || _ended.EndOf(id, lease.Term, now)?.At > renewedAt;
+        var hasNewerHolder = set.Listing.NewestOf(id)?.Term > lease.Term;
+        if (now > takeOver.Until || hasEnded || hasNewerHolder)
+            return new TrackResult(TrackStatus.NotTracked, null);
+
+        // The offer can arrive before the sender's presence, so this node may not know its term, and may still have an older presence.
+        var term = (int)Math.Clamp(lease.Term + 1L + lease.Retries, set.NextTerm(id), int.MaxValue);
+        set.Untrack(id, CauseOfReplacement(lease.IsInvisible));
+        _renewals[id] = (renewedAt, lease.Duration);
+        _ended.TrackedAgain(id, term);
+        var track = new WriteOperation.Track(id, takeOver.Ref, lease.Meta, lease.LeaveGrace, OrUpdate: false, lease.Duration, lease.Since);
+        return set.Track(track with { IsInvisible = lease.IsInvisible }, term);
+    }
+
+    /// <returns><c>AlreadyTracked</c> if the local presence stays.</returns>
+    public TrackResult Release(WriteOperation.Release release)
+    {
+        var newest = set.Listing.NewestOf(release.Id);
+        if (newest?.Replica != set.Self)
+            return set.Untrack(release.Id, CauseOfReplacement(newest is { IsInvisible: true }));
+
+        // A withdrawn node is not told when the lease ends at its receiver.
+        return RenewedAt(release.Id) <= release.AcceptedAt
+            ? set.Untrack(release.Id, RemovalCause.Untracked)
+            : new TrackResult(TrackStatus.AlreadyTracked, newest.Ref);
     }
 
     /// <summary>Ends an expired lease. Returns <c>AlreadyTracked</c> instead if it was renewed after the expiry timer was set.</summary>
@@ -67,12 +107,12 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
 
     /// <summary>Applies an end that another node resent. Returns <c>AlreadyTracked</c> instead if the lease was renewed since.</summary>
     public TrackResult EndAgain(WriteOperation.EndLeaseAgain end) =>
-        set.GetLocal(end.Id) is { } own && RenewedAt(end.Id) >= end.UnrenewedSince
+        set.GetLocal(end.Id) is { } own && (end.UnrenewedSince == default || RenewedAt(end.Id) >= end.UnrenewedSince)
             ? new TrackResult(TrackStatus.AlreadyTracked, own.Ref)
             : set.Untrack(end.Id, RemovalCause.Untracked);
 
     /// <summary>Lists a presence again after the shard has crashed and restarted. Only a lease has a term above 0.</summary>
-    public void Replay(Presence presence, MonotonicTime renewedAt)
+    public void Replay(Presence presence, MonotonicTime renewedAt, TimeSpan lease)
     {
         var track = new WriteOperation.Track(presence.Id, presence.Ref, presence.Meta, presence.LeaveGrace, OrUpdate: false)
         {
@@ -84,7 +124,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
         set.Track(track, presence.Term);
         if (presence.Term > 0)
         {
-            _renewedAt[presence.Id] = renewedAt;
+            _renewals[presence.Id] = (renewedAt, lease);
         }
     }
 
@@ -124,6 +164,26 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
             effects.Add(new ReplicationEffect.ReportLeaseEndsDropped(_forgotten));
             _forgotten = 0;
         }
+    }
+
+    // The reason must not reveal an invisible successor.
+    private static RemovalCause CauseOfReplacement(bool isInvisible) => isInvisible ? RemovalCause.Untracked : RemovalCause.Replaced;
+
+    // A stopping node's new presence lasts only until a peer has the lease, and the node may withdraw at any moment.
+    private (WriteOperation.Track, int Term) AsProvisional(WriteOperation.Track track, int term, MonotonicTime now)
+    {
+        track = track.LeaveGrace < ProvisionalGrace ? track with { LeaveGrace = ProvisionalGrace } : track;
+        if (set.Listing.NewestOf(track.Id) is not { } listed || _ended.EndOf(track.Id, listed.Term, now) is not null)
+            return (track, term);
+
+        // This is a renewal: the holder was silent, or the caller chose this node just before it released the lease.
+        track = track with { Meta = track.OrUpdate ? track.Meta : listed.Meta, IsInvisible = track.IsInvisible ?? listed.IsInvisible };
+        if (track.IsInvisible != listed.IsInvisible)
+            return (track, term);
+
+        // With a lower term, the holder keeps the lease, and the renewal is relayed to it.
+        var staysThere = listed.Term > 1 && !set.Listing.IsInLeaveGrace(listed);
+        return (track with { Since = listed.SinceUnixSeconds }, staysThere ? listed.Term - 1 : term);
     }
 
     private void ResendEnds(NodeId holder, IEnumerable<Presence> held, MonotonicTime now, List<ReplicationEffect> effects)

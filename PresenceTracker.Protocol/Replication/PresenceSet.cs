@@ -42,6 +42,9 @@ public sealed class PresenceSet
     /// <summary>The sequence of the last local operation that was sent to the peers; null for a set that sends nothing.</summary>
     internal ulong? FlushedTo { get; set; }
 
+    internal IEnumerable<PresenceId> LocalLeases =>
+        _self.Entries.Between(0, ulong.MaxValue).Where(presence => presence.Term > 0).Select(presence => presence.Id);
+
     internal long LogBytes => _budget.Bytes;
 
     /// <summary>How much of a replica this set has; null if membership has not announced the replica.</summary>

@@ -22,7 +22,6 @@ public sealed class ReplicationCore
     private readonly FlushWindow _flush; // Decides when local changes are sent to peers.
     private readonly EpochRebuild _rebuild;
     private readonly ReturningNodes _returning; // Finds how far to catch up with a node that was down before showing its users.
-    private readonly OwnLeases _leases; // The local presences that expire unless they are renewed.
     private readonly PausedLeaveGraces _pausedGraces; // Ends the delays before a leave that ran out while the process was paused.
     private readonly SilentOwners _silentOwners = new(); // The last sign of life of lost connections and expired leases.
     private ulong? _visibilityTimer;
@@ -41,7 +40,7 @@ public sealed class ReplicationCore
 
         // A later epoch publishes its state under a higher version, even if that state is empty.
         Set = new PresenceSet(self, options.Set, self.Epoch == 0 ? before.Version : before.Version + 1) { FlushedTo = 0 };
-        _leases = new OwnLeases(Set, options);
+        Leases = new OwnLeases(Set, options);
         _pausedGraces = new PausedLeaveGraces(Set);
         _returning = new ReturningNodes(Set, options.ShowReturnedAfter, _tokens);
         _rebuild = new EpochRebuild(Set, before, options);
@@ -55,6 +54,12 @@ public sealed class ReplicationCore
     public ulong? CurrentWrite { get; private set; }
 
     internal PresenceSet Set { get; }
+
+    /// <summary>The local presences that expire unless they are renewed.</summary>
+    internal OwnLeases Leases { get; }
+
+    /// <summary>Whether the set may lack presences or writes, because the shard has just restarted.</summary>
+    internal bool IsRebuilding => _rebuild.MustWait;
 
     /// <inheritdoc cref="SilentOwners.SilenceOf"/>
     internal TimeSpan? SilenceOf(PresenceId id, MonotonicTime now) => _silentOwners.SilenceOf(id, now);
@@ -95,7 +100,7 @@ public sealed class ReplicationCore
                 _returning.OnMembershipChanged(effect, effects);
                 break;
             case ReplicationInput.EndedLeaseRenewed(var end):
-                _leases.ForgetEnd(end); // Stops resending the lease's end to other nodes.
+                Leases.ForgetEnd(end); // Stops resending the lease's end to other nodes.
                 break;
             case ReplicationInput.Stalled(var delay):
                 Set.Listing.ReadDelay.Record(delay, now);
@@ -178,27 +183,31 @@ public sealed class ReplicationCore
         {
             if (operation is WriteOperation.Expire expired && result.Status == TrackStatus.Untracked)
                 _silentOwners.Add(expired.Id, expired.RenewedAt);
+            if (operation is WriteOperation.Release && result.Status == TrackStatus.Untracked)
+                _silentOwners.Add(operation.Id, Leases.RenewedAt(operation.Id)); // A handover is no sign of life.
             _silentOwners.OnEnded(operation.Id, now);
-            _leases.Forget(operation.Id);
+            Leases.Forget(operation.Id);
             return new WriteResult(result, null, default);
         }
 
-        // The renewal came too late. The presence is still here, but its expiry timer must not restart.
+        // The renewal or offer came too late. The presence is still here, but its expiry timer must not restart.
         if (result.Status == TrackStatus.NotTracked)
             return new WriteResult(result, null, default);
 
-        return new WriteResult(result, own, own.Term > 0 ? _leases.RenewedAt(operation.Id) : default); // Only a lease has a term.
+        return new WriteResult(result, own, own.Term > 0 ? Leases.RenewedAt(operation.Id) : default); // Only a lease has a term.
     }
 
     private TrackResult Write(WriteOperation operation, MonotonicTime now) =>
         operation switch
         {
-            WriteOperation.Track { IsLease: true } track => _leases.Track(track, now),
+            WriteOperation.Track { IsLease: true } track => Leases.Track(track, now),
             WriteOperation.Track track => Track(track),
-            WriteOperation.Renew renew => _leases.Renew(renew, now),
-            WriteOperation.Expire expire => _leases.Expire(expire),
-            WriteOperation.EndLease end => _leases.End(end, now),
-            WriteOperation.EndLeaseAgain end => _leases.EndAgain(end),
+            WriteOperation.Renew renew => Leases.Renew(renew, now),
+            WriteOperation.TakeOver takeOver => Leases.TakeOver(takeOver, now),
+            WriteOperation.Release release => Leases.Release(release),
+            WriteOperation.Expire expire => Leases.Expire(expire),
+            WriteOperation.EndLease end => Leases.End(end, now),
+            WriteOperation.EndLeaseAgain end => Leases.EndAgain(end),
             WriteOperation.Update update => Set.Update(update.Id, update.Ref, update.Meta, update.ExpectedRef),
             WriteOperation.SetInvisible change => Set.SetInvisible(change),
             WriteOperation.Refresh refresh => Set.Refresh(refresh.Id, refresh.Ref),
@@ -222,9 +231,9 @@ public sealed class ReplicationCore
     /// <summary>Lists presences of the previous epoch again, with the refs (version ids) that they had.</summary>
     private void Replay(ReplicationInput.Replayed replayed, MonotonicTime now, List<ReplicationEffect> effects)
     {
-        foreach (var (presence, renewedAt, _) in replayed.Presences)
+        foreach (var one in replayed.Presences)
         {
-            _leases.Replay(presence, renewedAt); // Tracks any presence again, not only a lease.
+            Leases.Replay(one.Presence, one.RenewedAt, one.Lease); // Tracks any presence again, not only a lease.
         }
 
         // Disconnects come last, because tracking a presence would replace a disconnected presence of the same key.
@@ -322,7 +331,7 @@ public sealed class ReplicationCore
         {
             case MembershipEffect.NodeUp(var node):
                 Set.Replicas.NodeUp(node);
-                _leases.HolderReturned(node.Node, now, effects);
+                Leases.HolderReturned(node.Node, now, effects);
                 _rebuild.OnNodeUp(node);
                 break;
             case MembershipEffect.NodeTrusted(var node):
@@ -333,14 +342,14 @@ public sealed class ReplicationCore
                 break;
             case MembershipEffect.NodeReturned(var node):
                 Set.Replicas.NodeReturned(node);
-                _leases.HolderReturned(node.Node, now, effects);
+                Leases.HolderReturned(node.Node, now, effects);
                 break;
             case MembershipEffect.NodeRemoved(var node, var reason):
                 Set.Replicas.NodeRemoved(node, reason, now);
                 break;
             case MembershipEffect.NodeRenamed(var old, var node):
                 Set.Replicas.NodeRenamed(old, node);
-                _leases.HolderReturned(old, now, effects);
+                Leases.HolderReturned(old, now, effects);
                 break;
             case MembershipEffect.EpochRaised(var node, var epoch):
                 Set.Replicas.EpochRaised(node, epoch);
@@ -390,7 +399,7 @@ public sealed class ReplicationCore
     {
         var batch = _silentOwners.Annotate(Set.CompleteBatch(), now);
         Publish(batch, effects);
-        _leases.BatchCompleted(batch, now, effects);
+        Leases.BatchCompleted(batch, now, effects);
 
         _reports.ReportChanged(effects);
         _flush.BatchCompleted(now, effects);
@@ -414,7 +423,7 @@ public sealed class ReplicationCore
             if (Set.GetLocal(id) is not null)
                 continue;
 
-            _leases.Forget(id);
+            Leases.Forget(id);
             effects.Add(new ReplicationEffect.EndedAutomatically(id));
         }
     }

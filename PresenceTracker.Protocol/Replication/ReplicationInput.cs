@@ -76,4 +76,8 @@ public abstract record ReplicationInput : IPartMessage
 /// <param name="RenewedAt">For a lease, the same as <see cref="WriteResult.RenewedAt"/>.</param>
 /// <param name="IsDisconnected">Whether its connection is lost, so that it stays listed only for the leave grace.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ReplayedPresence(Presence Presence, MonotonicTime RenewedAt, bool IsDisconnected);
+public readonly record struct ReplayedPresence(Presence Presence, MonotonicTime RenewedAt, bool IsDisconnected)
+{
+    /// <summary>For a lease, the time from its last renewal to its expiry.</summary>
+    public TimeSpan Lease { get; init; }
+}

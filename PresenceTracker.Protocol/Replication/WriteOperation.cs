@@ -1,3 +1,4 @@
+using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.Logins;
 
 namespace PresenceTracker.Protocol.Replication;
@@ -64,6 +65,14 @@ public abstract record WriteOperation(PresenceId Id)
         /// <summary>The new <see cref="Presence.SinceUnixSeconds"/>, if the visibility changes.</summary>
         public long Since { get; init; }
     }
+
+    /// <summary>Takes over the lease of a stopping node. The status is <c>NotTracked</c> if it has ended, or has a newer holder.</summary>
+    /// <param name="Until">After this time, by this node's clock, the operation has no effect.</param>
+    internal sealed record TakeOver(OfferedLease Lease, string Ref, MonotonicTime Until) : WriteOperation(Lease.Id);
+
+    /// <summary>Ends a stopping node's presence of a lease, if a newer one is listed or the lease has ended at its receiver.</summary>
+    /// <param name="AcceptedAt">When the receiver accepted the lease; null if a missing successor does not prove an end.</param>
+    internal sealed record Release(PresenceId Id, MonotonicTime? AcceptedAt) : WriteOperation(Id);
 
     /// <summary>Makes an existing presence invisible or visible.</summary>
     /// <param name="Since">The new <see cref="Presence.SinceUnixSeconds"/>, if the visibility changes.</param>

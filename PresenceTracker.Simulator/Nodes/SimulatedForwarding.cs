@@ -16,7 +16,7 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
         });
 
     /// <summary>Applies a moderation action to all of the owner's presences that this node lists, by contacting their holders.</summary>
-    public void Order(HolderAction action, string owner) =>
+    public void Order(HolderAction action, string owner, Action? completed = null) =>
         node.Call(() =>
         {
             var listed = node
@@ -25,7 +25,8 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
                 .Where(presence => presence.Owner == owner)
                 .ToList();
             Run(_steps.CallHolders(new HolderCall(action, [], "moderated"), listed, new TrackResult?[listed.Count]).GetEnumerator(), _ =>
-            { });
+                completed?.Invoke()
+            );
         });
 
     private void Run(IEnumerator<WriteStep> steps, Action<bool> completed)

@@ -29,6 +29,8 @@ internal static class TraceText
         message switch
         {
             LeaseMessage.LeaseRequest request => $"LeaseRequest {request.Token} {string.Join(", ", request.Calls)}",
+            Protocol.Handovers.HandoverMessage.Offer offer =>
+                $"Offer {offer.Token} {string.Join(", ", offer.Leases.Select(one => one.Id))}",
             LeaseMessage.LeaseAnswer answer => $"LeaseAnswer {answer.Token} {string.Join(", ", answer.Results)}",
             _ => message.ToString(),
         };

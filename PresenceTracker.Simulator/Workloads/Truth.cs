@@ -32,7 +32,7 @@ internal sealed class Truth
 
         switch (result.Result.Status)
         {
-            case TrackStatus.Tracked when operation is WriteOperation.Track:
+            case TrackStatus.Tracked when operation is WriteOperation.Track or WriteOperation.TakeOver:
                 Add(node, result.Presence!).IsInvisible = RequestedInvisibility(operation) ?? false;
                 break;
             case TrackStatus.Updated:
@@ -92,6 +92,7 @@ internal sealed class Truth
         operation switch
         {
             WriteOperation.Track track => track.IsInvisible,
+            WriteOperation.TakeOver takeOver => takeOver.Lease.IsInvisible,
             WriteOperation.Renew renew => renew.IsInvisible,
             WriteOperation.SetInvisible change => change.IsInvisible,
             _ => null,

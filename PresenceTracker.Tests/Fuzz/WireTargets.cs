@@ -1,5 +1,6 @@
 using CsCheck;
 using PresenceTracker.AkkaCluster;
+using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Tests.Library.Wire;
 
 namespace PresenceTracker.Tests.Fuzz;
@@ -75,6 +76,7 @@ internal sealed class WireTargets : IDisposable
             _ when message == typeof(GossipMessage.Push)
                     || message == typeof(GossipMessage.PullReply)
                     || message == typeof(ClientMessage.News)
+                    || message == typeof(HandoverMessage.Offer)
                     || message == typeof(PresenceNews) => AllocatedBytesMax + (400 * WireLimits.EntriesMax),
             _ when message == typeof(LeaseMessage.LeaseRequest)
                     || message == typeof(LeaseMessage.HolderRequest)

@@ -21,12 +21,14 @@ internal sealed class FunctionUpdate(NodeRuntime runtime, PresenceId id, Func<Me
     private ExceptionDispatchInfo? _error;
 
     /// <summary>Runs the function on the listed meta.</summary>
-    /// <returns>False if this node does not list the presence as its own.</returns>
-    public bool TryCompute()
+    /// <param name="mayHaveMoved">Whether the presence may be a lease that this node has handed over, and whose updates it relays.</param>
+    /// <returns>False if this node lists no such presence.</returns>
+    public bool TryCompute(bool mayHaveMoved = false)
     {
         var address = runtime.Directory.Self.Address;
         var listed = runtime.ViewPairOf(id.Topic).GetByKey(id.Topic, id.Key, id.Owner);
-        if (listed.Find(presence => presence.Node.Address == address) is not { } current)
+        var moved = mayHaveMoved ? listed.Where(presence => presence.Term > 0).MaxBy(presence => presence.Term) : null;
+        if ((listed.Find(presence => presence.Node.Address == address) ?? moved) is not { } current)
             return false;
 
         (_inputRef, _output, _error) = (current.Ref, null, null);
@@ -82,7 +84,7 @@ internal sealed class FunctionUpdate(NodeRuntime runtime, PresenceId id, Func<Me
             left > RunTimeMin ? left : RunTimeMin,
             Timeout.InfiniteTimeSpan
         );
-        return TryCompute();
+        return TryCompute(mayHaveMoved: runtime.Settings.LeaseHandover);
 
         void OnOverdue()
         {

@@ -46,6 +46,7 @@ public sealed partial class PresenceSettings
         LeaveGrace = reader.Duration("leave-grace", TimeSpan.Zero, WireLimits.LeaveGraceMax);
         LastSeenRetention = reader.DurationOrAuto("last-seen-retention", FromDays(1), FromDays(36_500));
         SubscriberQueue = reader.Integer("subscriber-queue", 1, 1_000_000);
+        LeaseHandover = reader.Flag("lease-handover");
         OverloadProtection = reader.Flag("overload-protection");
         OperationLogBytesMax = reader.Bytes("operation-log-size", 4 * 1024, 1024 * 1024 * 1024);
 
@@ -332,6 +333,9 @@ public sealed partial class PresenceSettings
 
     /// <summary>Whether an overloaded node sheds frequent updates, slows message floods and rejects new clients. Default: true.</summary>
     public bool OverloadProtection { get; }
+
+    /// <inheritdoc cref="PresenceTrackerOptions.LeaseHandover"/>
+    public bool LeaseHandover { get; }
 
     internal bool IsAkkaTlsEnabled { get; private set; }
 

@@ -13,6 +13,7 @@ namespace PresenceTracker;
 public sealed class PresenceTrackerOptions
 {
     private const string Multicast = "discovery.multicast";
+    private const string LeaseHandoverKey = "lease-handover";
 
     // The options that were set explicitly, among those whose default value is not null.
     private ImmutableHashSet<string> _assigned = [];
@@ -110,6 +111,17 @@ public sealed class PresenceTrackerOptions
     /// not apply to leases. Default: 3 seconds.
     /// </summary>
     public TimeSpan? LeaveGrace { get; set; }
+
+    /// <summary>
+    /// Whether a node that shuts down gracefully hands its leases over to another node, where they last until they expire. Default: false,
+    /// with which they end with the node.
+    /// </summary>
+    /// <remarks>A lease that stands for this server then outlives it too, unless the application untracks it.</remarks>
+    public bool LeaseHandover
+    {
+        get;
+        set => field = Assign(LeaseHandoverKey, value);
+    }
 
     /// <summary>
     /// The options for reading and writing all typed metas and message payloads, such as those of a source-generated context. They are
@@ -292,6 +304,8 @@ public sealed class PresenceTrackerOptions
             yield return SettingValue.Of("discovery.file", nameof(DiscoveryFile), DiscoveryFile);
         if (DiscoveryMulticast)
             yield return SettingValue.Of(Multicast, nameof(DiscoveryMulticast), "on");
+        if (LeaseHandover)
+            yield return SettingValue.Of(LeaseHandoverKey, nameof(LeaseHandover), "on");
         if (LeaveGrace is { } grace)
             yield return SettingValue.Of("leave-grace", nameof(LeaveGrace), $"{grace:c}");
     }

@@ -294,6 +294,14 @@ internal static partial class NodeLog
     )]
     public static partial void MessageMissedByEndedReader(this ILogger log, string topic);
 
+    [LoggerMessage(
+        1085,
+        LogLevel.Warning,
+        "Failed to hand over {Count} leases, because no staying node of release 0.11 or later accepted them in time. "
+            + "Their users are offline until their next renewal."
+    )]
+    public static partial void LeaseHandoverFailed(this ILogger log, int count);
+
     [LoggerMessage(1080, LogLevel.Error, "The background task {Task} failed with an unexpected exception.")]
     public static partial void BackgroundTaskFailed(this ILogger log, Exception error, string task);
 

@@ -33,7 +33,7 @@ internal static class LeaseCodec
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
         };
 
-    private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode)
+    public static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode)
         where T : LeaseMessage =>
         MessageKind.Of<T, LeaseEnvelope>(manifest, (in fields) => new(SenderCodec.Decode(fields), decode(fields)));
 
@@ -60,11 +60,11 @@ internal static class LeaseCodec
             )
         );
 
-    // The topic, key and owner have the same field numbers in LeaseCall and HeldPresence.
-    private static string DecodeOwner(in FieldIndex fields) =>
+    // The topic, key and owner have the same field numbers in LeaseCall, HeldPresence and OfferedLease.
+    public static string DecodeOwner(in FieldIndex fields) =>
         fields.Text(Schema.LeaseCall.OwnerFieldNumber, WireLimits.OwnerBytesMax, "an owner");
 
-    private static PresenceId DecodeId(in FieldIndex fields, string owner)
+    public static PresenceId DecodeId(in FieldIndex fields, string owner)
     {
         var topic = fields.Text(Schema.LeaseCall.TopicFieldNumber, WireLimits.TopicBytesMax, "a topic");
         var key = fields.Text(Schema.LeaseCall.KeyFieldNumber, WireLimits.KeyBytesMax, "a key");
@@ -117,6 +117,11 @@ internal static class LeaseCodec
             encoded.RenewUntil = (ulong)until.Ticks;
         }
 
+        if (call.ExpectedRef is { } expected)
+        {
+            encoded.ExpectedRef = expected;
+        }
+
         return encoded;
     }
 
@@ -161,11 +166,12 @@ internal static class LeaseCodec
         )
         {
             IsInvisible = isInvisible || fields.Flag(Schema.LeaseCall.MakeVisibleFieldNumber) ? isInvisible : null,
+            ExpectedRef = fields.OptionalText(Schema.LeaseCall.ExpectedRefFieldNumber, WireLimits.RefBytesMax, "a ref"),
             Since = (long)Math.Min(fields.Number(Schema.LeaseCall.SinceFieldNumber), uint.MaxValue),
         };
     }
 
-    private static MonotonicTime DecodeTime(ulong ticks) =>
+    public static MonotonicTime DecodeTime(ulong ticks) =>
         ticks <= long.MaxValue ? new MonotonicTime((long)ticks) : throw new WireFormatException("a timestamp is out of range");
 
     public static TrackResult DecodeResult(in FieldIndex fields)

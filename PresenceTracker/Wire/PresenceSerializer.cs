@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Serialization;
 using Google.Protobuf;
 using PresenceTracker.AkkaCluster;
+using PresenceTracker.Protocol.Handovers;
 
 namespace PresenceTracker.Wire;
 
@@ -24,6 +25,7 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
         .. ProbeCodec.Kinds,
         .. MembershipCodec.Kinds,
         .. LeaseCodec.Kinds,
+        .. HandoverCodec.Kinds,
         .. OverlayCodec.Kinds,
         .. BroadcastCodec.Kinds,
         .. DeliveryCodec.Kinds,
@@ -130,6 +132,7 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
         {
             GossipEnvelope gossip => SenderCodec.Prepend(gossip.From, GossipCodec.Encode(gossip), gossip.AcceptsBriefEncoding),
             MembershipEnvelope membership => MembershipCodec.Encode(membership),
+            LeaseEnvelope(var from, HandoverMessage message) => SenderCodec.Prepend(from, HandoverCodec.Encode(message)),
             LeaseEnvelope(var from, var message) => SenderCodec.Prepend(from, LeaseCodec.Encode(message)),
             OverlayEnvelope(var from, var message) => SenderCodec.Prepend(from, OverlayCodec.Encode(message, from)),
             BroadcastEnvelope(var from, var message) => SenderCodec.Prepend(from, BroadcastCodec.Encode(message, from)),

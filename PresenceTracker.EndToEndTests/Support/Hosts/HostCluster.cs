@@ -88,10 +88,11 @@ internal sealed class HostCluster(ProxyNetwork? network, string[] arguments) : I
 
     /// <summary>Launches a Host that has exited again, on the same ports.</summary>
     /// <param name="program">The path of the Host assembly; null to use the same one.</param>
-    public async Task<HostProcess> RestartAsync(HostProcess host, string? program = null)
+    /// <param name="addedArguments">Arguments for the new process, besides those of the old one.</param>
+    public async Task<HostProcess> RestartAsync(HostProcess host, string? program = null, params string[] addedArguments)
     {
         _indexesBeforeRestarts[host.LoggedAddress ?? host.NodeAddress] = _hosts.IndexOf(host);
-        var next = host.LaunchAgain(program);
+        var next = host.LaunchAgain(program, addedArguments);
         _hosts[_hosts.IndexOf(host)] = next;
         await host.DisposeAsync();
         _logsBeforeRestarts.Enqueue(host.Log);
@@ -100,11 +101,12 @@ internal sealed class HostCluster(ProxyNetwork? network, string[] arguments) : I
 
     /// <summary>Stops a Host gracefully, restarts it, and waits until all Hosts are ready.</summary>
     /// <param name="program">The path of the Host assembly; null to use the same one.</param>
-    public async Task ReplaceAsync(HostProcess host, string? program = null)
+    /// <param name="addedArguments">Arguments for the new process, besides those of the old one.</param>
+    public async Task ReplaceAsync(HostProcess host, string? program = null, params string[] addedArguments)
     {
         host.Terminate();
         await host.AssertCleanExitAsync();
-        await RestartAsync(host, program);
+        await RestartAsync(host, program, addedArguments);
         await ReadyAsync();
     }
 

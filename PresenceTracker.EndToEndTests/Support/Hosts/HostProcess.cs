@@ -51,7 +51,8 @@ internal sealed partial class HostProcess : ChildProcess
 
     /// <summary>Launches a new process with the same addresses.</summary>
     /// <param name="program">The path of the Host assembly; null to use the same one.</param>
-    public HostProcess LaunchAgain(string? program = null) => new(_options with { Program = program ?? _options.Program });
+    public HostProcess LaunchAgain(string? program = null, params string[] addedArguments) =>
+        new(_options with { Program = program ?? _options.Program, Arguments = [.. _options.Arguments, .. addedArguments] });
 
     public async Task<bool> IsReadyAsync()
     {

@@ -1,6 +1,7 @@
 using CsCheck;
 using Google.Protobuf;
 using PresenceTracker.AkkaCluster;
+using PresenceTracker.Protocol.Handovers;
 
 namespace PresenceTracker.Tests.Library.Wire;
 
@@ -112,6 +113,7 @@ public sealed class PresenceSerializerTests : IDisposable
                 typeof(GossipMessage),
                 typeof(MembershipMessage),
                 typeof(LeaseMessage),
+                typeof(HandoverMessage),
                 typeof(OverlayMessage),
                 typeof(BroadcastMessage),
                 typeof(DeliveryMessage),

@@ -1,6 +1,7 @@
 using CsCheck;
 using PresenceTracker.AkkaCluster;
 using PresenceTracker.Protocol.Bans;
+using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.LastSeen;
 using PresenceTracker.Protocol.Tables;
 
@@ -167,6 +168,7 @@ internal static class WireGen
         {
             IsInvisible = duration > 0 ? isInvisible : null,
             Since = joinTime,
+            ExpectedRef = isUpdate && joinTime % 2 == 0 ? new string('r', (int)(joinTime % 6)) : null,
         };
 
     private static readonly Gen<TrackResult> Result =
@@ -181,9 +183,39 @@ internal static class WireGen
         )
         .Select((topic, key, owner) => new PresenceId(topic, key, owner));
 
+    private static readonly Gen<OfferedLease> Offered =
+        from call in Call
+        from milliseconds in Gen.Int[1, 86_400_000].Array[2]
+        from expiresAt in Time
+        from terms in Term.Array[2]
+        select new OfferedLease(
+            call.Id,
+            call.Meta ?? Meta.Empty,
+            TimeSpan.FromMilliseconds(milliseconds[0]),
+            expiresAt,
+            Math.Max(1, terms[0])
+        )
+        {
+            Retries = terms[1],
+            LeaveGrace = TimeSpan.FromMilliseconds(milliseconds[1]),
+            Since = call.Since,
+            IsInvisible = call.IsInvisible == true,
+        };
+
     public static readonly Gen<LeaseEnvelope> Leases = Gen.Select(
         Node,
         Gen.OneOf(
+            Gen.Select(Number, AnyReplica, Time, Offered.Array[0, 10])
+                .Select(
+                    (token, replica, until, leases) => (LeaseMessage)new HandoverMessage.Offer(token, replica.Shard, until, [.. leases])
+                ),
+            Gen.Select(Number, AnyReplica, Number, Time, Gen.Bool)
+                .Select(
+                    (token, replica, context, clock, stops) =>
+                        (LeaseMessage)new HandoverMessage.OfferAnswer(token, replica, context, clock, stops)
+                ),
+            AnyReplica.Select(replica => (LeaseMessage)new HandoverMessage.ProgressRequest(replica)),
+            Gen.Select(AnyReplica, Number).Select((replica, context) => (LeaseMessage)new HandoverMessage.Progress(replica, context)),
             Gen.Select(Number, Call.Array[0, 12]).Select((token, calls) => (LeaseMessage)new LeaseMessage.LeaseRequest(token, [.. calls])),
             Gen.Select(Number, Gen.Enum<HolderAction>(), AnyPresenceId.Array[0, 12], Text(WireLimits.RemovalTextBytesMax))
                 .Select(

@@ -1,5 +1,6 @@
 using PresenceTracker.Actors;
 using PresenceTracker.Protocol;
+using PresenceTracker.Protocol.Handovers;
 
 namespace PresenceTracker.Tests.Protocol.NodeParts;
 
@@ -72,6 +73,24 @@ public sealed class PartTests : IPartContext
         ReceiveRequest(5);
 
         Assert.Equal([Part.Shard0], _recipients);
+    }
+
+    [Theory]
+    [InlineData(true, 0, "lease:http", null)]
+    [InlineData(false, 0, "lease:http", LeaseViolation.NotAPeer)]
+    [InlineData(true, 1, "lease:http", LeaseViolation.MalformedRequest)]
+    [InlineData(true, 0, "connection:c1", LeaseViolation.MalformedRequest)]
+    public void Only_a_valid_offer_reaches_its_shard(bool isPeer, int shard, string owner, LeaseViolation? violation)
+    {
+        _leases.Receive(new MembershipEffect.IdentityConfirmed(Self), this);
+        if (isPeer)
+            _leases.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
+        var lease = new OfferedLease(Lease with { Owner = owner }, Meta.Empty, TimeSpan.FromMinutes(1), ExpiresAt: default, Term: 1);
+
+        _leases.Receive(new LeaseInput.MessageReceived(Peer, new HandoverMessage.Offer(1, shard, Until: default, [lease])), this);
+
+        Assert.Equal(violation, _effects.OfType<LeaseEffect.ReportViolation>().SingleOrDefault()?.Violation);
+        Assert.Equal(violation is null, _recipients.Contains(Part.Shard0));
     }
 
     [Fact]

@@ -1,0 +1,47 @@
+using PresenceTracker.Protocol.Leases;
+
+namespace PresenceTracker.Protocol.Handovers;
+
+/// <summary>A message of a <see cref="LeaseHandover"/>, between a shard of the stopping node and the same shard of a peer.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public abstract record HandoverMessage : LeaseMessage
+{
+    /// <summary>The first <see cref="Membership.ReleaseNumber"/> that reads these messages.</summary>
+    internal const uint FirstRelease = 11;
+
+    private HandoverMessage(int shard) => Shard = shard;
+
+    public int Shard { get; }
+
+    /// <summary>Asks the receiver to take the leases over. Without leases, it only asks for an answer.</summary>
+    /// <param name="Until">A time on the receiver's clock. Afterwards, the sender may have offered the leases to another node.</param>
+    public sealed record Offer(ulong Token, int Shard, MonotonicTime Until, ImmutableArray<OfferedLease> Leases) : HandoverMessage(Shard);
+
+    /// <param name="Context">The sequence up to which a node needs the receiver's <paramref name="Replica"/> to list the leases.</param>
+    /// <param name="IsStopping">Whether the receiver took nothing, because it is handing its own leases over.</param>
+    public sealed record OfferAnswer(ulong Token, ReplicaId Replica, ulong Context, MonotonicTime Clock, bool IsStopping)
+        : HandoverMessage(Replica.Shard);
+
+    /// <summary>Asks up to which sequence a node has applied the replica.</summary>
+    public sealed record ProgressRequest(ReplicaId Replica) : HandoverMessage(Replica.Shard);
+
+    public sealed record Progress(ReplicaId Replica, ulong Context) : HandoverMessage(Replica.Shard);
+}
+
+/// <summary>A lease of a stopping node.</summary>
+/// <param name="Duration">The time from its last renewal to its expiry.</param>
+/// <param name="ExpiresAt">A time on the receiver's clock.</param>
+/// <param name="Term">The term on the stopping node. A presence with a higher one wins over the offer.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record OfferedLease(PresenceId Id, Meta Meta, TimeSpan Duration, MonotonicTime ExpiresAt, int Term)
+{
+    /// <summary>How often it was offered before. The receiver skips that many terms, which silent receivers may have used.</summary>
+    public int Retries { get; init; }
+
+    public TimeSpan LeaveGrace { get; init; }
+
+    /// <inheritdoc cref="Presence.SinceUnixSeconds"/>
+    public long Since { get; init; }
+
+    public bool IsInvisible { get; init; }
+}

@@ -1,0 +1,16 @@
+using PresenceTracker.Protocol.Membership;
+
+namespace PresenceTracker.Protocol.Handovers;
+
+/// <summary>
+/// Makes a shard hand its leases over, now and for as long as it runs. A repeated request waits for the leases that were tracked since.
+/// </summary>
+/// <param name="Nodes">Returns the current <see cref="NodeDirectory.Nodes"/>.</param>
+/// <param name="Complete">Called when the node may withdraw or leave, with the number of leases that no peer has taken.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record LeaseHandoverRequested(Func<IEnumerable<(NodeRecord Record, MemberState State)>> Nodes, Action<int> Complete)
+    : IPartMessage
+{
+    /// <summary>The longest time until the request completes. It fits into a stop timeout of 30 s, after a drain of 20 s.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(8);
+}

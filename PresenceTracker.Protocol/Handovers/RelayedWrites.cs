@@ -1,0 +1,124 @@
+using PresenceTracker.Protocol.Leases;
+using PresenceTracker.Protocol.Node;
+using PresenceTracker.Protocol.Replication;
+
+namespace PresenceTracker.Protocol.Handovers;
+
+/// <summary>
+/// Passes on the writes that a shard applies during a handover: a new lease is offered, and a write to an offered one is repeated at its
+/// receiver. The caller is answered afterwards, so that its next write, through any node, is the later one.
+/// </summary>
+internal sealed class RelayedWrites(HandoverPeers peers, LeaseOffers offers)
+{
+    // Half of the time that a forwarding peer waits. It must not take the lease over because this node's receiver is silent.
+    private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(500);
+
+    // An update keeps the expiry, but its call needs a valid duration.
+    private static readonly TimeSpan AnyDuration = TimeSpan.FromSeconds(1);
+
+    private readonly List<WaitingWrite> _waiting = [];
+
+    public bool IsEmpty => _waiting.TrueForAll(write => write.IsAnswered);
+
+    /// <summary>Takes a request that the shard has applied, and completes it now or later.</summary>
+    public void Add(ShardRequest request, ImmutableArray<WriteResult> results, PresenceSet set, MonotonicTime now, IPartContext context)
+    {
+        var write = new WaitingWrite(request, [.. results], now + WaitMax);
+        List<(int Index, NodeId Holder, LeaseCall Call)> calls = [];
+        foreach (var (index, operation) in request.Operations.Index().Where(one => LeaseHandover.AppliesTo(one.Item.Id)))
+        {
+            var status = results[index].Result.Status;
+            if (status == TrackStatus.Tracked)
+            {
+                offers.AddNew(operation);
+                write.NewLeases.Add(operation.Id);
+            }
+
+            if (CallOf(operation, status, now) is { } call)
+            {
+                if (SuccessorOf(call, set) is { } holder)
+                    calls.Add((index, holder, call));
+                else if (results[index].Presence is not null)
+                    offers.Add(operation.Id);
+            }
+        }
+
+        foreach (var ofReason in calls.GroupBy(call => ReasonOf(request.Operations[call.Index])))
+        {
+            var removal = ofReason.Key is { } reason ? new HolderCall(HolderAction.Remove, [], reason) : null;
+            write.Steps.Add(new WriteStep.AtHolders([.. ofReason], removal));
+            context.Tell(Part.Leases, new RelayedStep(set.Self.Shard, write.Steps[^1], write));
+        }
+
+        if (IsDone(write))
+            write.Answer(context);
+        else
+            _waiting.Add(write);
+    }
+
+    public void OnRelayed(RelayedStep relayed, IPartContext context)
+    {
+        var (_, step, write) = relayed;
+        write.Steps.Remove(step);
+        foreach (var ((index, _, call), answer) in step.Calls.Zip(step.Answers))
+        {
+            write.Merge(index, call, answer);
+            if (!call.IsEnd && answer is null or { Status: TrackStatus.NotTracked })
+                offers.Add(call.Id);
+        }
+
+        if (IsDone(write))
+            write.Answer(context);
+    }
+
+    /// <summary>Answers the callers whose new leases were accepted, or who have waited long enough.</summary>
+    public void AnswerDue(MonotonicTime now, IPartContext context)
+    {
+        foreach (var write in _waiting.Where(write => now >= write.Until || IsDone(write)))
+            write.Answer(context);
+        _waiting.RemoveAll(write => write.IsAnswered);
+    }
+
+    public void AnswerAll(IPartContext context) => _waiting.ForEach(write => write.Answer(context));
+
+    private static LeaseCall? CallOf(WriteOperation operation, TrackStatus status, MonotonicTime now) =>
+        operation switch
+        {
+            WriteOperation.Track track => LeaseCall.Renewal(track),
+            WriteOperation.Renew renew when !(now > renew.Until) => new LeaseCall(renew.Id, renew.Lease, renew.Meta)
+            {
+                IsInvisible = renew.IsInvisible,
+                Since = renew.Since,
+            },
+            WriteOperation.Update update when status != TrackStatus.Conflict => new LeaseCall(update.Id, AnyDuration, update.Meta)
+            {
+                IsUpdate = true,
+                ExpectedRef = status == TrackStatus.NotTracked ? update.ExpectedRef : null,
+            },
+            WriteOperation.EndLease or WriteOperation.Untrack => LeaseCall.End(operation.Id),
+            _ => null,
+        };
+
+    private static string? ReasonOf(WriteOperation operation) =>
+        (operation as WriteOperation.EndLease)?.Text ?? (operation as WriteOperation.Untrack)?.Text;
+
+    private bool IsDone(WaitingWrite write) => write.Steps.Count == 0 && !write.NewLeases.Exists(offers.IsPending);
+
+    // A call only follows rising terms, so it cannot circle among stopping nodes.
+    private NodeId? SuccessorOf(LeaseCall call, PresenceSet set)
+    {
+        var (own, offer) = (set.GetLocal(call.Id), offers.Find(call.Id));
+        var newest = set.Listing.NewestOf(call.Id);
+        var term = own?.Term ?? offer?.Term;
+        var receiver = offer?.Term == term ? offer?.Receiver : null;
+        var successor = newest?.Term > term ? newest!.Node : receiver;
+
+        // The previous release would ignore the condition of an update.
+        return successor is not null && peers.FindLive(successor) is { } live && (call.ExpectedRef is null || HandoverPeers.Supports(live))
+            ? successor
+            : null;
+    }
+}
+
+/// <summary>Calls that a shard sends through <see cref="LeasesPart"/>, which returns this message with the answers filled in.</summary>
+internal sealed record RelayedStep(int Shard, WriteStep.AtHolders Step, WaitingWrite Write);

@@ -1,0 +1,90 @@
+namespace PresenceTracker.Simulator.Checkers;
+
+/// <summary>
+/// Checks that a lease is listed as its backend last wrote it, until it ends or expires, and not afterwards. Its user is not reported as
+/// gone before that, and was last seen at the last renewal.
+/// </summary>
+internal sealed class LeaseHandoverChecker : Checker
+{
+    // Longer than a link of this simulation is silent.
+    private static readonly TimeSpan ReplicatedWithin = TimeSpan.FromSeconds(2.5);
+    private static readonly TimeSpan LastSeenTolerance = TimeSpan.FromSeconds(1);
+
+    private readonly LookupTable<(ulong Process, string Key), bool> _everHeld = new();
+    private readonly List<ulong> _losing = [];
+    private SimulatedNode? _ignored;
+
+    public override string Rule => "a handover changes nothing about a lease";
+
+    public SortedDictionary<string, ExpectedLease> Leases { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The node will crash or find no receiver, so the leases that it has held may end early.</summary>
+    public void MayLoseLeasesOf(SimulatedNode node) => _losing.Add(node.ProcessId);
+
+    /// <summary>A shard of the node will crash, and may then briefly lack the presences of other nodes.</summary>
+    public void IgnoreReadsOf(SimulatedNode node) => _ignored = node;
+
+    public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
+    {
+        foreach (var diff in batch.AllDiffs.Where(_ => node != _ignored))
+        {
+            foreach (var (kind, presence, _, reason) in diff.Events.Where(change => Leases.ContainsKey(change.Presence.Key)))
+            {
+                var lease = Leases[presence.Key];
+                _everHeld[(presence.Node.Incarnation.ProcessId, presence.Key)] = true;
+                if ((presence.IsInvisible, presence.SinceUnixSeconds) != (lease.IsInvisible, lease.Since))
+                    throw Violation($"{node} lists {presence} with another visibility or join time");
+
+                var mayExpire = reason == LeaveReason.LeaseExpired && lease.WrittenAt is null;
+                if (kind == PresenceEventKind.Left && !diff.After.Contains(presence.Key) && MustBeListed(lease, node) && !mayExpire)
+                    throw Violation($"{node} shows {presence} offline ({reason})");
+            }
+        }
+    }
+
+    public override void Reported(SimulatedNode node, KeyEvent report)
+    {
+        var lease = Leases[report.Presence.Key];
+        if (report is { ChangesKey: true, IsLeave: true } && node != _ignored && lease.WrittenAt is not null && MustBeListed(lease, node))
+            throw Violation($"{node} reports {report.Presence} as gone");
+    }
+
+    public override void TimePassed(SimulatedCluster cluster)
+    {
+        var now = cluster.Events.Now;
+        foreach (var node in cluster.Running.Where(node => node.IsReady && node != _ignored))
+        {
+            foreach (var lease in Leases.Values.Where(lease => now - lease.WrittenAt > ReplicatedWithin))
+            {
+                // A crashed node's presences stay until its failure is detected.
+                var listed = node.ShardOf(lease.Id.Topic).View.GetAllById(lease.Id);
+                var newest = listed.Where(presence => !_losing.Contains(presence.Node.Incarnation.ProcessId)).MaxBy(one => one.Term);
+                if (newest is not null && (lease.HasEnded || now - lease.ExpiresAt > ReplicatedWithin))
+                    throw Violation($"{node} lists {newest}, which has {(lease.HasEnded ? "ended" : "expired")}");
+                if (MustBeListed(lease, node) && (newest?.LeaveGrace != lease.LeaveGrace || !newest.Meta.StructurallyEquals(lease.Meta)))
+                    throw Violation($"{node} does not list the last write of {lease.Id}, but {newest?.ToString() ?? "nothing"}");
+            }
+        }
+    }
+
+    /// <summary>Call it when all leases are over.</summary>
+    public void RequireLastSeen(SimulatedCluster cluster)
+    {
+        foreach (var node in cluster.Running)
+        {
+            foreach (var lease in Leases.Values.Where(lease => lease is { HasEnded: false, WrittenAt: not null } && !MayBeLost(lease)))
+            {
+                var error = node.LastSeen.Find(lease.Id.Key) - lease.SeenAt;
+                if (lease.IsInvisible ? error is not null : error is null || Math.Abs(error.Value) > LastSeenTolerance.Ticks)
+                    throw Violation(
+                        $"on {node}, {lease.Id} was last seen {error / TimeSpan.TicksPerMillisecond} ms after its last renewal"
+                    );
+            }
+        }
+    }
+
+    private bool MayBeLost(ExpectedLease lease) => _losing.Exists(process => _everHeld.Contains((process, lease.Id.Key)));
+
+    private bool MustBeListed(ExpectedLease lease, SimulatedNode node) =>
+        !lease.HasEnded && node.Cluster.Events.Now < lease.ExpiresAt && !MayBeLost(lease);
+}

@@ -1,0 +1,136 @@
+namespace PresenceTracker.Simulator.Workloads;
+
+/// <summary>The backends of a <see cref="LeaseHandoverSimulation"/>. Each has one lease, and makes one call at a time.</summary>
+/// <param name="leases">Receives what each backend expects, by key.</param>
+internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<string, ExpectedLease> leases, Prng prng)
+{
+    public static readonly TimeSpan AgeAtHandover = TimeSpan.FromSeconds(4);
+
+    // A call that takes this long has met a silent holder. The guarantees allow such a write to be lost.
+    private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(500);
+
+    private readonly List<SimulatedNode> _avoided = [];
+
+    // With large metas, a handover needs several messages.
+    private readonly string _padding = new('x', prng.Pick<int>([0, 2_000]));
+    private int _lastMeta;
+
+    /// <summary>Tracks the leases.</summary>
+    /// <param name="expiringShare">The share of them that expire during the first handover.</param>
+    public void Populate(SimulatedNode node, double expiringShare)
+    {
+        for (var count = 0; count < 40; count++)
+            Create(node, prng.Chance(expiringShare) ? AgeAtHandover + NextDelay() : NextDuration());
+    }
+
+    /// <summary>Returns a delay that ends in some step of a handover that begins now.</summary>
+    public TimeSpan NextDelay() =>
+        prng.Between(TimeSpan.Zero, prng.Chance(0.7) ? 10 * cluster.Options.DelayMean : TimeSpan.FromMilliseconds(150));
+
+    /// <summary>Makes no more calls through a node, because its application has stopped.</summary>
+    public void Avoid(SimulatedNode node) => _avoided.Add(node);
+
+    public void WriteSoon(SimulatedNode stopping)
+    {
+        Create(stopping, NextDuration());
+        foreach (var lease in leases.Values.Where(_ => prng.Chance(0.4)))
+            cluster.Events.After(NextDelay(), () => Write(lease, stopping));
+    }
+
+    private TimeSpan NextDuration() => TimeSpan.FromSeconds(prng.Between(8.0, 16));
+
+    private Meta NextMeta() => Meta.TryParse($$"""{"version":{{++_lastMeta}},"padding":"{{_padding}}"}""", out _)!;
+
+    private void Create(SimulatedNode node, TimeSpan duration)
+    {
+        var id = new PresenceId($"room:{leases.Count % 3}", $"user{leases.Count}", $"lease:{leases.Count}");
+        var grace = TimeSpan.FromSeconds(prng.Chance(0.2) ? 1 : 0);
+        var lease = leases[id.Key] = new ExpectedLease(id, prng.Chance(0.2), cluster.UnixMilliseconds / 1000, grace);
+        Call(lease, node, Renewal(lease, node, duration) with { IsInvisible = lease.IsInvisible }, then: () => { });
+    }
+
+    private WriteOperation.Track Renewal(ExpectedLease lease, SimulatedNode node, TimeSpan duration)
+    {
+        (lease.Meta, lease.ExpiresAt, lease.SeenAt) = (NextMeta(), cluster.Events.Now + duration, SimulatedTable.UtcNowOf(node));
+        return new(lease.Id, node.NextRef(), lease.Meta, lease.LeaveGrace, OrUpdate: true, duration, lease.Since);
+    }
+
+    private void Write(ExpectedLease lease, SimulatedNode stopping)
+    {
+        // A lease that a departed node has lost is not taken over. Racing takeovers are the subject of the main simulation.
+        var nodes = cluster.Running.Except(_avoided).Where(node => node.IsReady && ListsHolder(node)).ToList();
+        if (nodes.Count == 0 || lease.WrittenAt is null || lease.HasEnded || lease.ExpiresAt - cluster.Events.Now < 4 * Silence)
+            return;
+
+        var node = nodes.Contains(stopping) && prng.Chance(0.3) ? stopping : prng.Pick(nodes);
+        switch (prng.Next(7))
+        {
+            case 0:
+                lease.HasEnded = true;
+                Call(lease, node, WriteOperation.EndOf(lease.Id), MaybeAgain);
+                break;
+            case 1:
+                // A ban ends its user's presences with this call.
+                (lease.HasEnded, lease.WrittenAt) = (true, null);
+                cluster.Trace.Write(node, $"bans {lease.Id}");
+                node.Forwarding.Order(HolderAction.Disconnect, lease.Id.Owner, () => lease.WrittenAt = cluster.Events.Now);
+                break;
+            case 2 or 3:
+                lease.Meta = NextMeta();
+                Call(lease, node, new WriteOperation.Update(lease.Id, node.NextRef(), lease.Meta, Lease: NextDuration()), MaybeAgain);
+                break;
+            default:
+                Call(lease, node, Renewal(lease, node, NextDuration()), MaybeAgain);
+                break;
+        }
+
+        bool ListsHolder(SimulatedNode node) =>
+            node.ShardOf(lease.Id.Topic)
+                .View.GetAllById(lease.Id)
+                .Any(presence => node.Directory.IsLive(presence.Node) && !node.Directory.HasWithdrawn(presence.Node));
+
+        void MaybeAgain()
+        {
+            if (prng.Chance(0.5))
+                Write(lease, stopping);
+        }
+    }
+
+    private void Call(ExpectedLease lease, SimulatedNode node, WriteOperation operation, Action then)
+    {
+        var (began, isFirst) = (cluster.Events.Now, lease.WrittenAt is null);
+        lease.WrittenAt = null;
+        cluster.Trace.Write(node, $"calls {operation.GetType().Name} for {lease.Id}");
+        node.Forwarding.Write([operation], results =>
+        {
+            cluster.Trace.Write(node, $"gets {results?[0].Status} for {lease.Id}");
+            if (results is null or [{ Status: TrackStatus.Unanswered }] || cluster.Events.Now - began >= Silence)
+                return;
+
+            // The guarantees do not cover an end within a round trip of a takeover, so the backend pauses after one.
+            var isTakeover = !isFirst && results[0].Status == TrackStatus.Tracked;
+            cluster.Events.After(isTakeover ? Silence : TimeSpan.Zero, () =>
+            {
+                lease.WrittenAt = cluster.Events.Now;
+                then();
+            });
+        });
+    }
+}
+
+/// <summary>The state that a backend expects of its lease.</summary>
+internal sealed record ExpectedLease(PresenceId Id, bool IsInvisible, long Since, TimeSpan LeaveGrace)
+{
+    public Meta Meta { get; set; } = Meta.Empty;
+
+    public MonotonicTime ExpiresAt { get; set; }
+
+    /// <summary>The last renewal, in UTC ticks.</summary>
+    public long SeenAt { get; set; }
+
+    /// <summary>When the last call completed; null while its outcome is unknown.</summary>
+    public MonotonicTime? WrittenAt { get; set; }
+
+    /// <summary>Whether it was untracked, or its user was banned.</summary>
+    public bool HasEnded { get; set; }
+}

@@ -1,0 +1,57 @@
+using PresenceTracker.Protocol.Handovers;
+using static PresenceTracker.Tests.Protocol.Replication.CoreDriver;
+
+namespace PresenceTracker.Tests.Protocol.Replication;
+
+/// <summary>How a shard handles the lease that a stopping node offers.</summary>
+public sealed class LeaseTakeOverTests
+{
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
+    private static readonly PresenceId Lease = new(Room, "alice", "lease:http");
+
+    private readonly CoreDriver _core = new();
+
+    [Fact]
+    public void A_repeated_offer_changes_nothing()
+    {
+        Assert.Equal(4, Write(Offer(expiresIn: Minute)).Presence!.Term);
+
+        Assert.Empty(Diffs(_core.Write(Offer(expiresIn: Minute))));
+    }
+
+    [Fact]
+    public void An_expired_lease_is_not_listed() => Assert.Null(Write(Offer(expiresIn: TimeSpan.Zero)).Presence);
+
+    [Fact]
+    public void An_offer_after_its_deadline_is_ignored()
+    {
+        var offer = Offer(expiresIn: Minute);
+        _core.Advance(Minute / 2);
+
+        Assert.Null(Write(offer).Presence);
+    }
+
+    [Theory]
+    [InlineData(40, TrackStatus.NotTracked)]
+    [InlineData(55, TrackStatus.Tracked)]
+    public void An_ended_lease_is_taken_over_only_if_it_was_renewed_since(int remainingSeconds, TrackStatus expected)
+    {
+        Write(new WriteOperation.EndLease(Lease));
+        _core.Advance(TimeSpan.FromSeconds(10));
+
+        Assert.Equal(expected, Write(Offer(TimeSpan.FromSeconds(remainingSeconds))).Result.Status);
+    }
+
+    [Fact]
+    public void A_request_for_the_clock_does_not_end_a_lease_that_is_older_than_the_clock()
+    {
+        Assert.True(Write(Offer(expiresIn: Minute / 2)).RenewedAt.Ticks < 0);
+
+        Assert.Equal(TrackStatus.AlreadyTracked, Write(new WriteOperation.EndLeaseAgain(Lease, UnrenewedSince: default)).Result.Status);
+    }
+
+    private WriteOperation.TakeOver Offer(TimeSpan expiresIn) =>
+        new(new OfferedLease(Lease, Meta.Empty, Minute, _core.Now + expiresIn, Term: 3), "ref", Until: _core.Now);
+
+    private WriteResult Write(WriteOperation operation) => _core.Write(operation).OfType<ReplicationEffect.Written>().Single().Results[0];
+}

@@ -1,0 +1,24 @@
+using PresenceTracker.Simulator;
+
+namespace PresenceTracker.Tests.Simulator;
+
+public sealed class LeaseHandoverSimulationTests
+{
+    [Fact]
+    [Trait(Suite.Name, Suite.Sampled)]
+    public void Leases_survive_a_handover_under_concurrent_writes_and_faults()
+    {
+        var seeds = Enumerable
+            .Range(1, LongTests.AreOn ? 1_000 : 30)
+            .Select(number => (ulong)number * LeaseHandoverSimulation.SeedInterval);
+
+        Assert.All(seeds, seed =>
+        {
+            var report = LeaseHandoverSimulation.Run(seed);
+            Assert.True(
+                report.HasPassed,
+                $"{report.Failure}\ndotnet run --project PresenceTracker.Simulator -- replay --seed {seed} --trace"
+            );
+        });
+    }
+}
