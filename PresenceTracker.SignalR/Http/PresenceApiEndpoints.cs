@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Routing;
 using PresenceTracker;
+using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Http;
 
 namespace Microsoft.AspNetCore.Builder;

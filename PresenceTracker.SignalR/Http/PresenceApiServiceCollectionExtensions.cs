@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Mvc.ApiExplorer;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using PresenceTracker.SignalR.Connections;
+using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Http;
 
 namespace Microsoft.Extensions.DependencyInjection;

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs.Calls;
 using PresenceTracker.SignalR.Hubs.Clients;

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using PresenceTracker;
-using PresenceTracker.SignalR.Connections;
+using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Hubs.Admission;

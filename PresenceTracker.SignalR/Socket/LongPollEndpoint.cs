@@ -7,6 +7,7 @@ using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Connections;
+using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Phoenix;
 

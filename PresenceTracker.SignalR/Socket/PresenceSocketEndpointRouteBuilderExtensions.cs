@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using PresenceTracker;
 using PresenceTracker.SignalR.Connections;
+using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Sessions.Inspection;

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Socket;

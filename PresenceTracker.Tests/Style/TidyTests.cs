@@ -25,6 +25,7 @@ public sealed partial class TidyTests
         "PresenceTracker/Wire/PresenceNews.cs",
         "PresenceTracker.SignalR/Configuration/PresenceApiOptions.cs",
         "PresenceTracker.SignalR/Configuration/PresenceHubOptions.cs",
+        "PresenceTracker.SignalR/Http/RuntimeNotice.cs",
         "PresenceTracker.SignalR/Errors/PresenceRefusedException.cs",
         "PresenceTracker.SignalR/Hubs/Tokens/HubTokenValidator.cs",
         "PresenceTracker.SignalR/Hubs/UserTracking/UserTrackingFilter{THub}.cs",

@@ -122,7 +122,9 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
 
         // A request with an id was admitted when it negotiated, because SignalR accepts only the ids that it has issued.
         Task ServeAsync(HttpContext context) =>
-            isNegotiate || StringValues.IsNullOrEmpty(context.Request.Query["id"]) ? admit(context) : UserSends.ServeAsync(context, next);
+            isNegotiate || StringValues.IsNullOrEmpty(context.Request.Query["id"])
+                ? admit(context)
+                : PresenceMethods.UserSends.ServeAsync(context, next);
 
         async Task AdmitAsync(HttpContext context)
         {

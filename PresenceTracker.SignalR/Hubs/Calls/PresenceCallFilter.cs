@@ -4,6 +4,7 @@ using System.Collections.Concurrent;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.SignalR.Hubs.Calls;
@@ -38,7 +39,7 @@ internal sealed class PresenceCallFilter(IServiceProvider services, SignalRInter
     {
         var call = invocationContext;
         ClientActivity.Current?.Pacer?.OnCall();
-        if (call.Context.Features.Get<SocketActivity>() is { } activity && UserSends.IsSend(call.HubMethodName))
+        if (call.Context.Features.Get<SocketActivity>() is { } activity && PresenceMethods.UserSends.IsSend(call.HubMethodName))
             activity.NoteSend();
         if (call.Hub is not PresenceHub)
             return next(call);

@@ -1,6 +1,8 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Hubs.Protocols;
 using PresenceTracker.Views;
 
 namespace PresenceTracker.SignalR.Hubs.Calls;
@@ -88,6 +90,9 @@ internal static class PresenceMethods
                 ToOlderCalls = call => WatchCallsOf(call.HubMethodArguments[0], (JsonElement)call.HubMethodArguments[1]!),
             },
         };
+
+    public static UserSends UserSends { get; } =
+        new(ByName.Keys.Except([nameof(PresenceHub.SendToTopic)]), MethodAliasProtocol.Prefix, nameof(PresenceHub.Update));
 
     /// <returns>The topic that a watch or a page reads; null for other arguments.</returns>
     public static string? TopicOf(IReadOnlyList<object?> arguments) =>

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
 using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs.Calls;

@@ -4,31 +4,32 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
 using Microsoft.Extensions.DependencyInjection;
-using PresenceTracker.SignalR.Hubs.Protocols;
 
-namespace PresenceTracker.SignalR.Hubs.Calls;
+namespace PresenceTracker.SignalR.Cookies;
 
 /// <summary>Tells a user's sends, which renew a cookie, from the pings, rejoins and retries that a hub client sends by itself.</summary>
-internal static class UserSends
+/// <param name="automaticMethods">The hub methods that clients call by themselves.</param>
+/// <param name="automaticPrefix">Starts the names of further such methods.</param>
+/// <param name="updateMethod">Takes a topic and a meta. In a POST, it counts as a send if the meta is new.</param>
+internal sealed class UserSends(IEnumerable<string> automaticMethods, string automaticPrefix, string updateMethod)
 {
     // Twice the largest call that our clients make by themselves.
     private const int InspectedBytes = 64 * 1024;
 
-    private static readonly FrozenSet<string> AutomaticMethods = PresenceMethods
-        .ByName.Keys.Except([nameof(PresenceHub.SendToTopic)])
-        .ToFrozenSet(StringComparer.OrdinalIgnoreCase);
+    private readonly FrozenSet<string> _automaticMethods = automaticMethods.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
+    private readonly UpdateBinder _binder = new(updateMethod);
 
     /// <summary>Whether the method publishes a message, or is the application's own.</summary>
-    public static bool IsSend(string method) =>
-        !AutomaticMethods.Contains(method) && !method.StartsWith(MethodAliasProtocol.Prefix, StringComparison.OrdinalIgnoreCase);
+    public bool IsSend(string method) =>
+        !_automaticMethods.Contains(method) && !method.StartsWith(automaticPrefix, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Serves a request of an open connection. SignalR answers a POST before it parses the body, so this reads it first.</summary>
-    public static Task ServeAsync(HttpContext context, RequestDelegate next) =>
+    public Task ServeAsync(HttpContext context, RequestDelegate next) =>
         HttpMethods.IsPost(context.Request.Method) && context.Features.Get<RequestActivity>() is { } activity
             ? InspectAndServeAsync(context, activity, next)
             : next(context);
 
-    private static async Task InspectAndServeAsync(HttpContext context, RequestActivity activity, RequestDelegate next)
+    private async Task InspectAndServeAsync(HttpContext context, RequestActivity activity, RequestDelegate next)
     {
         var body = context.Request.Body;
         var reader = PipeReader.Create(body, new(leaveOpen: true));
@@ -45,7 +46,7 @@ internal static class UserSends
         }
     }
 
-    private static async Task<bool> PeekAsync(HttpContext context, PipeReader reader)
+    private async Task<bool> PeekAsync(HttpContext context, PipeReader reader)
     {
         try
         {
@@ -64,11 +65,11 @@ internal static class UserSends
         }
     }
 
-    private static bool HasSend(HttpContext context, IHubProtocol protocol, ReadOnlySequence<byte> rest)
+    private bool HasSend(HttpContext context, IHubProtocol protocol, ReadOnlySequence<byte> rest)
     {
         try
         {
-            while (protocol.TryParseMessage(ref rest, UpdateBinder.Instance, out var message))
+            while (protocol.TryParseMessage(ref rest, _binder, out var message))
             {
                 if (IsSend(context, protocol, message))
                     return true;
@@ -83,7 +84,7 @@ internal static class UserSends
         }
     }
 
-    private static bool IsSend(HttpContext context, IHubProtocol protocol, HubMessage message)
+    private bool IsSend(HttpContext context, IHubProtocol protocol, HubMessage message)
     {
         return message switch
         {
@@ -100,17 +101,17 @@ internal static class UserSends
                 .TryNoteUpdate(
                     context.Request.Query["id"],
                     topic,
-                    protocol.GetMessageBytes(new InvocationMessage(nameof(PresenceHub.Update), [meta])).Span
+                    protocol.GetMessageBytes(new InvocationMessage(_binder.Method, [meta])).Span
                 );
     }
 
     // Binds only the arguments of Update. Other calls fail to bind, which still reports their method.
-    private sealed class UpdateBinder : IInvocationBinder
+    private sealed class UpdateBinder(string method) : IInvocationBinder
     {
-        public static readonly UpdateBinder Instance = new();
+        public string Method => method;
 
         public IReadOnlyList<Type> GetParameterTypes(string methodName) =>
-            methodName.Equals(nameof(PresenceHub.Update), StringComparison.OrdinalIgnoreCase) ? [typeof(string), typeof(object)] : [];
+            methodName.Equals(Method, StringComparison.OrdinalIgnoreCase) ? [typeof(string), typeof(object)] : [];
 
         public Type GetReturnType(string invocationId) => typeof(object);
 

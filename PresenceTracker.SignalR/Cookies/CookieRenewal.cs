@@ -2,7 +2,7 @@ using System.Reflection;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authentication.Cookies;
 
-namespace PresenceTracker.SignalR.Access;
+namespace PresenceTracker.SignalR.Cookies;
 
 /// <summary>
 /// The renewal that a cookie handler has planned for its response. This is the package's only use of that handler's private fields. Its

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Microsoft.AspNetCore.Authentication.Cookies;
 
-namespace PresenceTracker.SignalR.Access;
+namespace PresenceTracker.SignalR.Cookies;
 
 /// <summary>A hash of an authentication cookie. It differs between the browsers of a user, and changes with each renewal.</summary>
 internal readonly record struct CookieId(UInt128 Hash)

@@ -5,8 +5,9 @@ using Microsoft.AspNetCore.Diagnostics;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using PresenceTracker.SignalR.Connections;
 
-namespace PresenceTracker.SignalR.Connections;
+namespace PresenceTracker.SignalR.Cookies;
 
 /// <summary>
 /// Decorates the application's authentication. Clients connect, poll and retry without their user, so those requests must neither extend a

@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Authentication.Cookies;
 
-namespace PresenceTracker.SignalR.Access;
+namespace PresenceTracker.SignalR.Cookies;
 
 /// <summary>
 /// Whether the user has caused a connection's request. This is a feature of only those requests that are due to renew a cookie, so

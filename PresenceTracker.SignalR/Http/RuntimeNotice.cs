@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.SignalR.Cookies;
 
 namespace PresenceTracker.SignalR.Access;
 

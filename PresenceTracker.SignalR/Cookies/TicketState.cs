@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Authentication;
 
-namespace PresenceTracker.SignalR.Access;
+namespace PresenceTracker.SignalR.Cookies;
 
 /// <summary>An immutable copy of an authentication ticket, for comparisons.</summary>
 internal sealed class TicketState

@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Access;
+namespace PresenceTracker.SignalR.Cookies;
 
 /// <summary>Marks an endpoint for <c>ConnectionAuthentication</c>. SignalR copies a hub's attributes to its endpoints.</summary>
 [AttributeUsage(AttributeTargets.Class)]

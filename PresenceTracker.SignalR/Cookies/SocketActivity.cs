@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Authentication.Cookies;
 
-namespace PresenceTracker.SignalR.Access;
+namespace PresenceTracker.SignalR.Cookies;
 
 /// <summary>
 /// Records the user's sends on a WebSocket, so that the browser's next connection can renew its cookie for them. It is a feature of

@@ -1,4 +1,4 @@
-using PresenceTracker.SignalR.Connections;
+using PresenceTracker.SignalR.Cookies;
 
 namespace Microsoft.Extensions.DependencyInjection;
 

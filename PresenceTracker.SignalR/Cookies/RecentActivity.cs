@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Access;
+namespace PresenceTracker.SignalR.Cookies;
 
 /// <summary>What a cookie renewal needs to know about earlier requests to this node. Forgets the oldest entries. Thread-safe.</summary>
 internal sealed class RecentActivity
