@@ -73,11 +73,16 @@ internal sealed class CookieRenewal(CookieAuthenticationHandler handler, HttpCon
         return isChanged || isExtended;
     }
 
-    /// <returns>Null if the ticket has been removed, or the browser has received another cookie.</returns>
+    /// <returns>Null if the ticket has been removed, the user has signed out, or the browser has received another cookie.</returns>
     private Task<TicketState?> ReadLatestAsync() =>
         handler.Options.SessionStore is not null
             ? ReadSavedAsync()
-            : Task.FromResult(MayHaveWaited && recent.IsReplaced(_cookie) ? null : _original);
+            : Task.FromResult((MayHaveWaited && recent.IsReplaced(_cookie)) || HasSignedOut() ? null : _original);
+
+    // Without a sign-in ID, the user's other devices reconnect and are rejected too. They must still save their rotated tokens.
+    private bool HasSignedOut() =>
+        SignOuts.RefusalOf(context) is not null
+        && (SignOuts.SignInIdOf(context.User) != "" || (MayHaveWaited && context.Response.StatusCode != StatusCodes.Status401Unauthorized));
 
     // Read again, because the application's events change the handler's copy in place.
     private async Task<TicketState?> ReadSavedAsync()

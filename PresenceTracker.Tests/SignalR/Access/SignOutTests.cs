@@ -1,5 +1,6 @@
 using System.Security.Claims;
 using Microsoft.AspNetCore.Authentication;
+using Microsoft.AspNetCore.Authentication.Cookies;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.Http;
@@ -14,6 +15,8 @@ public sealed class SignOutTests : WebServerTest
 {
     private readonly EphemeralDataProtectionProvider _keys = new();
     private readonly FakeTimeProvider _time = TestTokens.NewClock();
+    private readonly TaskCompletionSource _pollArrived = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _pollReleased = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     [Fact]
     public async Task All_tabs_on_all_nodes_stay_unauthenticated_and_another_device_stays_connected()
@@ -81,6 +84,56 @@ public sealed class SignOutTests : WebServerTest
         Assert.Null(await app.Tracker.LastSeenAsync("ann"));
     }
 
+    [Theory]
+    [InlineData("laptop", "laptop", false)]
+    [InlineData("", "", false)]
+    [InlineData("laptop", "phone", true)]
+    public async Task A_poll_saves_rebuilt_claims_unless_its_sign_in_has_ended_on_another_node(string ended, string polling, bool isSaved)
+    {
+        var first = await StartAsync();
+        var second = await StartAsync(first);
+        await Expect.UntilAsync(() => first.Tracker.Nodes.Count == 2, "the nodes to join");
+        using var tab = WithCookie(second, await SignInAsync(first, polling));
+        using var negotiated = await tab.PostAsync($"{second.Hub}/negotiate", content: null);
+        var id = JsonNode.Parse(await negotiated.Content.ReadAsStringAsync())!["connectionId"];
+        var poll = tab.GetAsync($"{second.Hub}?id={id}&rebuild&hold");
+        await _pollArrived.Task.InTime();
+
+        await Task.WhenAll(second.NextSignOutAsync("ann"), GetAsync(first, "/out", await SignInAsync(first, ended)));
+        _pollReleased.SetResult();
+
+        using var response = await poll.InTime();
+        Assert.Equal((HttpStatusCode.OK, isSaved), (response.StatusCode, response.Headers.Contains("Set-Cookie")));
+    }
+
+    [Theory]
+    [InlineData("laptop", false)]
+    [InlineData("", true)]
+    public async Task A_rejected_reconnect_saves_rebuilt_claims_only_if_it_may_be_from_another_device(string sid, bool isSaved)
+    {
+        var app = await StartAsync();
+        using var tab = WithCookie(app, await SignInAsync(app, sid));
+        await Task.WhenAll(app.NextSignOutAsync("ann"), GetAsync(app, "/out", await SignInAsync(app, sid)));
+
+        using var response = await tab.GetAsync($"{app.Hub}?rebuild");
+
+        Assert.Equal((HttpStatusCode.Unauthorized, isSaved), (response.StatusCode, response.Headers.Contains("Set-Cookie")));
+    }
+
+    private static Task RebuildClaimsAsync(CookieValidatePrincipalContext context)
+    {
+        if (context.Request.Query.ContainsKey("rebuild"))
+        {
+            context.ReplacePrincipal(new(new ClaimsIdentity([.. context.Principal!.Claims, new("role", "editor")], "cookie")));
+            context.ShouldRenew = true;
+        }
+
+        return Task.CompletedTask;
+    }
+
+    private static HttpClient WithCookie(HubApp app, string cookie) =>
+        new(InMemoryServers.HandlerFor(app.Url)) { DefaultRequestHeaders = { { "Cookie", cookie } } };
+
     private static async Task<string> SignInAsync(HubApp app, string sid)
     {
         using var response = await app.Http.GetAsync($"/in?sid={sid}");
@@ -89,9 +142,20 @@ public sealed class SignOutTests : WebServerTest
 
     private static async Task<HttpStatusCode> GetAsync(HubApp app, string path, string cookie)
     {
-        using var http = new HttpClient(InMemoryServers.HandlerFor(app.Url)) { DefaultRequestHeaders = { { "Cookie", cookie } } };
+        using var http = WithCookie(app, cookie);
         using var response = await http.GetAsync(new Uri(app.Url, path));
         return response.StatusCode;
+    }
+
+    private async Task HoldPollAsync(HttpContext context, RequestDelegate next)
+    {
+        if (context.Request.Query.ContainsKey("hold"))
+        {
+            _pollArrived.SetResult();
+            await _pollReleased.Task;
+        }
+
+        await next(context);
     }
 
     /// <returns>Each later connection of the tab, and the code of each failure.</returns>
@@ -121,7 +185,11 @@ public sealed class SignOutTests : WebServerTest
                     services
                         .AddSingleton<TimeProvider>(_time)
                         .AddAuthentication()
-                        .AddCookie(cookie => cookie.DataProtectionProvider = _keys);
+                        .AddCookie(cookie =>
+                        {
+                            cookie.DataProtectionProvider = _keys;
+                            cookie.Events.OnValidatePrincipal = RebuildClaimsAsync;
+                        });
                     if (nodeTime is not null)
                         services.AddPresenceTracker(options => options.TimeProvider = nodeTime);
                     if (provider is not null)
@@ -129,6 +197,7 @@ public sealed class SignOutTests : WebServerTest
                 },
                 map: app =>
                 {
+                    app.Use(HoldPollAsync);
                     app.MapHub<PresenceHub>("/own");
                     app.MapGet("/in", (HttpContext context, string sid) =>
                     {
