@@ -41,11 +41,13 @@ public static class PresenceHubEndpointRouteBuilderExtensions
         var presence = endpoints.ServiceProvider.GetRequiredService<IOptions<PresenceHubOptions>>().Value;
         var usesAzure = AzureSignalRGuards.IsServiceInUse(endpoints.ServiceProvider);
         var canRenewTokens = false;
+        var liftLimitAfter = LimitedWebSocket.LiftAfterMax;
         var hub = endpoints.MapHub<PresenceHub>(pattern, options =>
         {
             // The session enforces the expiry, because SignalR's timer knows nothing of renewals. With Azure, only SignalR sees the token.
             options.CloseOnAuthenticationExpiration = presence.CloseOnAuthenticationExpiration && usesAzure;
             configure?.Invoke(options);
+            liftLimitAfter = LimitedWebSocket.LiftDelayFor(options.TransportSendTimeout);
             canRenewTokens = !usesAzure && !options.CloseOnAuthenticationExpiration;
         });
         if (canRenewTokens && endpoints.ServiceProvider.GetService<SignalRInternals>() is { CanSetUser: true })
@@ -53,7 +55,9 @@ public static class PresenceHubEndpointRouteBuilderExtensions
 
         // HubAdmission wraps other hubs, but here the WebSocket middleware must run after DirectUpgrade.
         hub.WithMetadata(PresenceWebSocketFeature.Metadata);
-        hub.Add(endpoint => endpoint.RequestDelegate = PresenceWebSocketFeature.Wrap(endpoint.RequestDelegate!, endpoints.ServiceProvider));
+        hub.Add(endpoint =>
+            endpoint.RequestDelegate = PresenceWebSocketFeature.Wrap(endpoint.RequestDelegate!, endpoints.ServiceProvider, liftLimitAfter)
+        );
         hub.Add(CredentialsGuard.AddTo);
         return DirectUpgrade.EnableFor(hub);
     }

@@ -3,16 +3,14 @@ using System.Net.WebSockets;
 namespace PresenceTracker.SignalR.Socket;
 
 /// <summary>
-/// Keeps the <see cref="UnsentBytesLimit"/> from causing a send timeout. SignalR allows 10 s for a whole message, which a large one on a
+/// Keeps the <see cref="UnsentBytesLimit"/> from causing a send timeout. SignalR has one for each whole message, which a large one on a
 /// slow link meets only if the system buffers the rest. So the limit is lifted for a message that takes long, and is restored after the
 /// first message at whose end the client is receiving. A client that has stopped reading thus waits for only one lift before it times out.
 /// </summary>
-internal sealed class LimitedWebSocket(WebSocket inner, UnsentBytesLimit limit, TimeProvider time) : WebSocket
+/// <param name="liftAfter">How long a message waits before the limit is lifted.</param>
+internal sealed class LimitedWebSocket(WebSocket inner, UnsentBytesLimit limit, TimeSpan liftAfter, TimeProvider time) : WebSocket
 {
-    private static readonly TimeSpan LiftAfter = TimeSpan.FromSeconds(4);
-
-    // Data in flight is still acknowledged after a client has stopped reading, so only later acknowledgements count as progress.
-    private static readonly TimeSpan SampleAfter = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan LiftAfterMax = TimeSpan.FromSeconds(4);
 
     // Both are set from the first wait of a message until its end.
     private volatile ITimer? _liftTimer;
@@ -25,6 +23,10 @@ internal sealed class LimitedWebSocket(WebSocket inner, UnsentBytesLimit limit, 
     public override WebSocketState State => inner.State;
 
     public override string? SubProtocol => inner.SubProtocol;
+
+    /// <summary>Returns a delay that leaves a message most of its send timeout, which can be infinite.</summary>
+    public static TimeSpan LiftDelayFor(TimeSpan sendTimeout) =>
+        0.4 * sendTimeout is var delay && delay > TimeSpan.Zero && delay < LiftAfterMax ? delay : LiftAfterMax;
 
     /// <summary>Lifts the limit now for the message that is waiting, if any. Thread-safe.</summary>
     public void LiftLimit() => _liftTimer?.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);
@@ -39,8 +41,9 @@ internal sealed class LimitedWebSocket(WebSocket inner, UnsentBytesLimit limit, 
         var sending = inner.SendAsync(buffer, messageType, endOfMessage, cancellationToken);
         if (!sending.IsCompleted && _liftTimer is null)
         {
-            _sampleTimer = time.CreateTimer(_ => limit.SampleProgress(), state: null, SampleAfter, Timeout.InfiniteTimeSpan);
-            _liftTimer = time.CreateTimer(_ => limit.Lift(), state: null, LiftAfter, Timeout.InfiniteTimeSpan);
+            // Data in flight is still acknowledged after a client has stopped reading, so only later acknowledgements count as progress.
+            _sampleTimer = time.CreateTimer(_ => limit.SampleProgress(), state: null, liftAfter / 4, Timeout.InfiniteTimeSpan);
+            _liftTimer = time.CreateTimer(_ => limit.Lift(), state: null, liftAfter, Timeout.InfiniteTimeSpan);
         }
 
         return endOfMessage && (_liftTimer is not null || limit.IsLifted) ? FinishMessageAsync(sending) : sending;

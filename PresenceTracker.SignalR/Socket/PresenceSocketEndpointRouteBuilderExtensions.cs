@@ -40,7 +40,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
 
         // One group, so that conventions such as authorization apply to both WebSockets and long polling.
         var group = endpoints.MapGroup("").WithMetadata(new ConnectionEndpointAttribute());
-        var accept = PresenceWebSocketFeature.Wrap(AcceptAsync, endpoints.ServiceProvider);
+        var accept = PresenceWebSocketFeature.Wrap(AcceptAsync, endpoints.ServiceProvider, LimitedWebSocket.LiftAfterMax);
 
         // Map all HTTP methods: over HTTP/2, which browsers use with TLS, a WebSocket starts with CONNECT instead of GET.
         DirectUpgrade.EnableFor(group.Map(pattern, accept)).WithDisplayName("Presence socket").ExcludeFromDescription();

@@ -6,8 +6,12 @@ using Microsoft.Extensions.DependencyInjection;
 namespace PresenceTracker.SignalR.Socket;
 
 /// <summary>Accepts a WebSocket with a limit on its unsent bytes and, if enabled, compression. SignalR has no option for either.</summary>
-internal sealed class PresenceWebSocketFeature(IHttpWebSocketFeature inner, HttpContext http, SessionRegistry sessions)
-    : IHttpWebSocketFeature
+internal sealed class PresenceWebSocketFeature(
+    IHttpWebSocketFeature inner,
+    HttpContext http,
+    SessionRegistry sessions,
+    TimeSpan? liftLimitAfter
+) : IHttpWebSocketFeature
 {
     /// <summary>Marks an endpoint whose delegate is already wrapped.</summary>
     public static object Metadata { get; } = new();
@@ -15,7 +19,8 @@ internal sealed class PresenceWebSocketFeature(IHttpWebSocketFeature inner, Http
     public bool IsWebSocketRequest => inner.IsWebSocketRequest;
 
     /// <summary>Adds WebSocket support to an endpoint. The endpoint's own <c>UseWebSockets</c> then changes nothing.</summary>
-    public static RequestDelegate Wrap(RequestDelegate endpoint, IServiceProvider services)
+    /// <param name="liftLimitAfter">See <see cref="LimitedWebSocket"/>. Null leaves the unsent bytes unlimited.</param>
+    public static RequestDelegate Wrap(RequestDelegate endpoint, IServiceProvider services, TimeSpan? liftLimitAfter)
     {
         var pipeline = new ApplicationBuilder(services).UseWebSockets();
         pipeline.Run(context =>
@@ -25,7 +30,7 @@ internal sealed class PresenceWebSocketFeature(IHttpWebSocketFeature inner, Http
                 context.Features.Get<IHttpWebSocketFeature>() is { IsWebSocketRequest: true } feature
                 && services.GetService<SessionRegistry>() is { } registry
             )
-                context.Features.Set<IHttpWebSocketFeature>(new PresenceWebSocketFeature(feature, context, registry));
+                context.Features.Set<IHttpWebSocketFeature>(new PresenceWebSocketFeature(feature, context, registry, liftLimitAfter));
             return endpoint(context);
         });
         return pipeline.Build();
@@ -37,10 +42,10 @@ internal sealed class PresenceWebSocketFeature(IHttpWebSocketFeature inner, Http
         if (sessions.Options.CompressWebSockets)
             context = new() { SubProtocol = context.SubProtocol, DangerousEnableCompression = true };
         var socket = await inner.AcceptAsync(context).ConfigureAwait(false);
-        if (UnsentBytesLimit.TryApplyTo(http) is not { } limit)
+        if (liftLimitAfter is not { } liftAfter || UnsentBytesLimit.TryApplyTo(http) is not { } limit)
             return socket;
 
-        var limited = new LimitedWebSocket(socket, limit, sessions.Tracker.SystemClock);
+        var limited = new LimitedWebSocket(socket, limit, liftAfter, sessions.Tracker.SystemClock);
         http.Features.Set(limited);
         return limited;
     }

@@ -104,6 +104,21 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
     private bool IsGated(Endpoint endpoint) =>
         endpoint.Metadata.GetMetadata<HubMetadata>() is { } hub && _hubs.ContainsKey(hub.HubType) && !IsAuthenticationRefresh(endpoint);
 
+    /// <returns>Null for the application's own hub: with a limit on unsent bytes, its broadcasts would wait for a slow client.</returns>
+    private TimeSpan? LiftDelayOf(RouteEndpoint hub)
+    {
+        if (!hub.Metadata.GetRequiredMetadata<HubMetadata>().HubType.IsAssignableTo(typeof(PresenceHub)))
+            return null;
+
+        // SignalR adds a hub's connection options only to its negotiate endpoint.
+        var negotiate = $"{hub.RoutePattern.RawText?.TrimEnd('/')}/negotiate";
+        return services
+            .GetRequiredService<EndpointDataSource>()
+            .Endpoints.Where(endpoint => (endpoint as RouteEndpoint)?.RoutePattern.RawText == negotiate)
+            .SelectMany(endpoint => endpoint.Metadata.OfType<HttpConnectionDispatcherOptions>())
+            .Min(options => (TimeSpan?)LimitedWebSocket.LiftDelayFor(options.TransportSendTimeout));
+    }
+
     private RouteEndpoint Replace(RouteEndpoint endpoint)
     {
         var (metadata, next) = (endpoint.Metadata, endpoint.RequestDelegate!);
@@ -114,7 +129,7 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
         var isNegotiate = AzureSignalRGuards.IsNegotiate(endpoint);
         var usesPresence = needs.Memory;
         if (usesPresence && !isNegotiate && !metadata.Contains(PresenceWebSocketFeature.Metadata))
-            next = PresenceWebSocketFeature.Wrap(next, services);
+            next = PresenceWebSocketFeature.Wrap(next, services, LiftDelayOf(endpoint));
 
         // The guards also run first, so that a request that they reject takes no place in the queue.
         var admit = WithGuards(endpoint, AdmitAsync);

@@ -87,9 +87,32 @@ public sealed class UnsentBytesTests : WebServerTest
     }
 
     [LinuxTheory]
-    [InlineData(UsersHub.Path, Limit)]
+    [InlineData("/hubs/presence", false)]
+    [InlineData("/derived", false)]
+    [InlineData("/endless", false)]
+    [InlineData("/short/presence", true)]
+    [InlineData("/short/derived", true)]
+    [InlineData("/short", true)]
+    public async Task The_limit_is_lifted_sooner_only_on_a_route_with_a_shorter_send_timeout(string hub, bool isSooner)
+    {
+        var app = await StartAsync();
+        using var slow = await Listener.OpenAsync(app.Url, Transport.Hub, [Room], hasSmallBuffer: true, hub: hub);
+        await app.Tracker.PublishAsync(Room, "said", new string('x', 220_000) + "the end");
+        await WindowClosedAsync();
+        var start = _time.GetTimestamp();
+
+        await Expect.UntilAsync(() => IsLiftedAfter(TimeSpan.FromSeconds(0.2)), "the limit to be lifted");
+
+        Assert.Equal(isSooner, _time.GetElapsedTime(start) < TimeSpan.FromSeconds(4));
+        Assert.True(await slow.ReadUntilAsync("the end"));
+    }
+
+    [LinuxTheory]
+    [InlineData("/derived", Limit)]
+    [InlineData("/tracked", 0)]
+    [InlineData(UsersHub.Path, 0)]
     [InlineData("/other", 0)]
-    public async Task An_own_hub_is_limited_only_if_it_uses_presence(string hub, int limit)
+    public async Task An_own_hub_is_limited_only_if_it_derives_from_the_presence_hub(string hub, int limit)
     {
         var app = await StartAsync();
 
@@ -116,9 +139,11 @@ public sealed class UnsentBytesTests : WebServerTest
         Assert.True(await slow.ReadUntilAsync("the end"));
     }
 
-    private bool IsLiftedAfterOneSecond()
+    private bool IsLiftedAfterOneSecond() => IsLiftedAfter(TimeSpan.FromSeconds(1));
+
+    private bool IsLiftedAfter(TimeSpan time)
     {
-        _time.Advance(TimeSpan.FromSeconds(1));
+        _time.Advance(time);
         return ReadLimit() == 0;
     }
 
@@ -140,16 +165,31 @@ public sealed class UnsentBytesTests : WebServerTest
     }
 
     private async Task<HubApp> StartAsync(Action<PresenceHubOptions>? configure = null) =>
-        DisposeAfterTest(await HubApp.StartAsync(add: HubApp.BatchingClock(_time), map: Map, configure: options =>
+        DisposeAfterTest(await HubApp.StartAsync(add: Add, map: Map, configure: options =>
             {
                 options.DiffWindowPerConnection = TimeSpan.Zero;
                 configure?.Invoke(options);
             }));
 
+    private void Add(IServiceCollection services)
+    {
+        HubApp.BatchingClock(_time)(services);
+        services.AddSignalR().AddPresence<TrackedHub>();
+    }
+
     private void Map(WebApplication app)
     {
         app.MapHub<PresenceHub>("/mapped");
         app.MapHub<OtherHub>("/other");
+        app.MapHub<TrackedHub>("/tracked");
+        app.MapHub<DerivedHub>("/derived");
+        app.MapHub<DerivedHub>("/endless", options => options.TransportSendTimeout = Timeout.InfiniteTimeSpan);
+
+        // SignalR measures this timeout in real time, so it must outlast a stall of the test.
+        var (group, timeout) = (app.MapGroup("/short"), TimeSpan.FromSeconds(8));
+        group.MapPresenceHub("/presence", options => options.TransportSendTimeout = timeout);
+        group.MapHub<DerivedHub>("/derived", options => options.TransportSendTimeout = timeout);
+        group.MapHub<DerivedHub>("", options => options.TransportSendTimeout = timeout);
         UsersHub.Map(app);
         app.Use(
             (context, next) =>
@@ -161,4 +201,8 @@ public sealed class UnsentBytesTests : WebServerTest
     }
 
     private sealed class OtherHub : Hub;
+
+    private sealed class TrackedHub : Hub;
+
+    private sealed class DerivedHub(HubPresence presence) : PresenceHub(presence);
 }
