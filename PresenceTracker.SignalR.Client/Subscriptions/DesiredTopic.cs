@@ -41,7 +41,7 @@ internal sealed class DesiredTopic(string topic)
     {
         foreach (var request in requests.Where(Requests.Contains))
         {
-            if (request.IsFromComponent || request.WasEverConfirmed)
+            if (request.IsFromComponent || request.WasEverConfirmed || error is ListTooLargeException { IsTentative: true })
             {
                 request.Suspend(error, isRevoked: false);
             }

@@ -10,7 +10,12 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 /// </summary>
 internal sealed class ListDownloads(ClientLoop loop)
 {
-    private const int LossesMax = 3;
+    private const int LossesBeforePause = 3;
+    private const int FirstPauseSeconds = 30;
+    private const int PauseSecondsMax = 600;
+
+    // The timer of a retry can fire slightly early.
+    private static readonly TimeSpan TimerMargin = TimeSpan.FromMilliseconds(100);
 
     private static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ProbedMax = TimeSpan.FromMinutes(2);
@@ -20,13 +25,20 @@ internal sealed class ListDownloads(ClientLoop loop)
 
     // In the order of the calls.
     private readonly List<Download> _pending = [];
-    private readonly Dictionary<string, int> _losses = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (int Count, TimeSpan RetryAt)> _losses = new(StringComparer.Ordinal);
 
-    /// <summary>Makes a call after which the server sends the topic's list, unless that list has cost too many connections.</summary>
+    /// <summary>Makes a call after which the server sends the topic's list, unless that list is paused after lost connections.</summary>
     public void Request(string topic, HubSession session, Step step, Action<JsonElement> accepted, Action<HubException> rejected)
     {
-        // A list's last attempt gets a head start, so that it cannot fail because another list overtakes it.
-        if (_pending.Exists(other => _losses.GetValueOrDefault(other.Topic) == LossesMax - 1))
+        if (_losses.TryGetValue(topic, out var losses) && losses.RetryAt - loop.Now is var pause && pause > TimerMargin)
+        {
+            var error = new ListTooLargeException(topic, losses.Count, pause).WithCode(PresenceErrorCodes.TooLarge);
+            session.Invoke(step.Method, step.Arguments, accepted, rejected, error);
+            return;
+        }
+
+        // A list that risks a pause gets a head start, so that it cannot fail because another list overtakes it.
+        if (_pending.Exists(other => _losses.GetValueOrDefault(other.Topic).Count >= LossesBeforePause - 1))
             session.After(OverdueAfter, () => Start(topic, session, step, accepted, rejected));
         else
             Start(topic, session, step, accepted, rejected);
@@ -47,13 +59,9 @@ internal sealed class ListDownloads(ClientLoop loop)
             ?? overdue.Find(download => loop.Now - download.StartedAt < UnansweredMax);
         if (suspect is not null)
         {
-            _losses[suspect.Topic] = _losses.GetValueOrDefault(suspect.Topic) + 1;
-        }
-        else
-        {
-            // The next connection may use a faster network, so each failed list gets one more attempt.
-            foreach (var (topic, losses) in _losses.ToList())
-                _losses[topic] = Math.Min(losses, LossesMax - 1);
+            var count = _losses.GetValueOrDefault(suspect.Topic).Count + 1;
+            var seconds = count < LossesBeforePause ? 0 : FirstPauseSeconds * Math.Pow(2, count - LossesBeforePause);
+            _losses[suspect.Topic] = (count, loop.Now + TimeSpan.FromSeconds(Math.Min(seconds, PauseSecondsMax)));
         }
 
         _pending.ForEach(download => download.ProbeTimer?.Dispose());
@@ -65,16 +73,16 @@ internal sealed class ListDownloads(ClientLoop loop)
         var download = new Download(topic, loop.Now);
         StopWaiting(topic);
         _pending.Add(download);
-        session.Invoke(step.Method, step.Arguments, OnAccepted, OnRejected, RejectionOf(topic));
+        ProbeLater();
+        session.Invoke(step.Method, step.Arguments, OnAccepted, OnRejected);
 
         void OnAccepted(JsonElement reply)
         {
-            // A starting or busy node holds the list back, and a custom hub may send none. A reply shows that no list is blocking yet.
-            if (_pending.Contains(download))
-                ProbeLater();
+            download.IsAccepted = true;
             accepted(reply);
         }
 
+        // A slow authorizer or a busy node holds the list back, and a custom hub may send none. A reply shows that no list is blocking yet.
         void ProbeLater() => download.ProbeTimer = loop.After(OverdueAfter, () => session.Ping(OnResponded));
 
         void OnResponded()
@@ -96,14 +104,6 @@ internal sealed class ListDownloads(ClientLoop loop)
         }
     }
 
-    private HubException? RejectionOf(string topic) =>
-        _losses.GetValueOrDefault(topic) < LossesMax
-            ? null
-            : new HubException(
-                $"The list of '{topic}' is too large for this connection, which was lost {LossesMax} times while loading it. "
-                    + "Join without the list, and use a view such as WatchPage."
-            ).WithCode(PresenceErrorCodes.TooLarge);
-
     private void StopWaiting(string topic)
     {
         _pending.Find(download => download.Topic == topic)?.ProbeTimer?.Dispose();
@@ -121,6 +121,6 @@ internal sealed class ListDownloads(ClientLoop loop)
 
         public IDisposable? ProbeTimer { get; set; }
 
-        public bool IsAccepted => ProbeTimer is not null;
+        public bool IsAccepted { get; set; }
     }
 }

@@ -44,6 +44,8 @@ internal sealed class Retry(Reconciler reconciler)
         var recovery = ErrorPolicy.RecoveryFrom(error);
         if (recovery != Recovery.None)
             _timer = loop.After(loop.Backoff(_failures++), Unblock);
+        else if (error is ListTooLargeException list)
+            _timer = loop.After(list.RetryAfter, Unblock);
 
         var mayTokenHelp = _tokenRequests < TokenRequestsMax || ErrorPolicy.NeedsToken(error.GetErrorCode());
         if (recovery == Recovery.NewCredentials && mayTokenHelp && reconciler.Tokens.TryRecover(mayReconnect))

@@ -466,6 +466,7 @@ var guardSocket = (Socket, { getSignal, isHandshakeNext, attempted }) => new Pro
       pending = void 0;
       if (socket.readyState === SOCKET_CONNECTING) {
         socket.close();
+        socket.onclose?.({ type: "close" });
       }
     });
     attempted?.(void 0);
@@ -563,6 +564,22 @@ var Unproxied = class {
   }
 };
 
+// src/subscriptions/list-too-large-error.ts
+var LOSSES_OF_FIRST_CALL_MAX = 6;
+var ListTooLargeError = class extends RefusedError {
+  retryAfterMs;
+  /** Whether a first join or watch keeps waiting for the retry. Any other rejection ends it. */
+  isTentative;
+  constructor(topic, losses, retryAfterMs) {
+    super(
+      `The list of '${topic}' is too large for this connection, which was lost ${losses} times while loading it. Join without the list, and use a view such as watchPage.`,
+      { code: "TooLarge" }
+    );
+    this.retryAfterMs = retryAfterMs;
+    this.isTentative = losses < LOSSES_OF_FIRST_CALL_MAX;
+  }
+};
+
 // src/subscriptions/topic-request.ts
 var TopicRequest = class {
   /** Whether the client is to be listed in the topic. */
@@ -636,7 +653,7 @@ var TopicRequest = class {
   }
   /** Returns true if the request is closed or a caller has received the error. Otherwise the topic must retry the call. */
   tryReject(error, { isUpdate }) {
-    if (this.closedBy || this.isDeclarative) {
+    if (this.closedBy || this.isDeclarative || error instanceof ListTooLargeError && error.isTentative && !this.#lastAccepted) {
       return this.closedBy !== void 0;
     }
     if (!this.#lastAccepted) {
@@ -1597,37 +1614,37 @@ var Mover = class {
 // src/subscriptions/list-downloads.ts
 var OVERDUE_AFTER_MS = 3e3;
 var PROBED_MS_MAX = 12e4;
-var LOSSES_MAX = 3;
+var LOSSES_BEFORE_PAUSE = 3;
+var FIRST_PAUSE_MS = 3e4;
+var PAUSE_MS_MAX = 6e5;
+var TIMER_MARGIN_MS = 100;
 var UNANSWERED_MS_MAX = 33e3;
 var ListDownloads = class {
   // By topic, in the order of the calls.
   #pending = /* @__PURE__ */ new Map();
   #losses = /* @__PURE__ */ new Map();
-  /** Makes a call after which the server sends the topic's list, unless that list has cost too many connections. */
+  /** Makes a call after which the server sends the topic's list, unless that list is paused after lost connections. */
   async request(topic, session, call) {
-    if (this.#losses.get(topic) === LOSSES_MAX) {
-      throw new RefusedError(
-        `The list of '${topic}' is too large for this connection, which was lost ${LOSSES_MAX} times while loading it. Join without the list, and use a view such as watchPage.`,
-        { code: "TooLarge" }
-      );
+    const { count = 0, retryAt = 0 } = this.#losses.get(topic) ?? {};
+    const pause = retryAt - performance.now();
+    if (pause > TIMER_MARGIN_MS) {
+      throw new ListTooLargeError(topic, count, pause);
     }
-    if ([...this.#pending.keys()].some((other) => this.#losses.get(other) === LOSSES_MAX - 1)) {
+    if ([...this.#pending.keys()].some((other) => this.#lossesOf(other) >= LOSSES_BEFORE_PAUSE - 1)) {
       await new Promise((resolve) => setTimeout(resolve, OVERDUE_AFTER_MS));
-      if (session.ended.aborted) {
-        return call();
-      }
+    }
+    if (session.ended.aborted) {
+      return call();
     }
     const startedAt = performance.now();
     const download = { startedAt, overdueAt: startedAt + OVERDUE_AFTER_MS, isAccepted: false };
     const isPending = () => this.#pending.get(topic) === download;
     this.#stopWaiting(topic);
     this.#pending.set(topic, download);
+    this.#probeLater(topic, download, session);
     try {
       const result = await call();
-      if (isPending()) {
-        this.#probeLater(topic, download, session);
-        download.isAccepted = true;
-      }
+      download.isAccepted = true;
       return result;
     } catch (error) {
       if (isPending() && error instanceof RefusedError) {
@@ -1648,13 +1665,16 @@ var ListDownloads = class {
     );
     const [suspect] = overdue.find(([, download]) => download.isAccepted) ?? overdue[0] ?? [];
     if (suspect !== void 0) {
-      this.#losses.set(suspect, (this.#losses.get(suspect) ?? 0) + 1);
-    } else {
-      this.#losses.forEach((losses, topic) => this.#losses.set(topic, Math.min(losses, LOSSES_MAX - 1)));
+      const count = this.#lossesOf(suspect) + 1;
+      const pause = count < LOSSES_BEFORE_PAUSE ? 0 : Math.min(FIRST_PAUSE_MS * 2 ** (count - LOSSES_BEFORE_PAUSE), PAUSE_MS_MAX);
+      this.#losses.set(suspect, { count, retryAt: now + pause });
     }
     this.#pending.forEach((_, topic) => this.#stopWaiting(topic));
   }
-  /** A starting or busy node holds the list back, and a derived hub may send none. A reply shows that no list is blocking yet. */
+  #lossesOf(topic) {
+    return this.#losses.get(topic)?.count ?? 0;
+  }
+  /** A slow authorizer or a busy node holds the list back, and a derived hub may send none. A reply shows that no list is blocking yet. */
   #probeLater(topic, download, session) {
     const onReply = (error) => {
       if (this.#pending.get(topic) !== download || !RefusedError.isAnswer(error, PROBE_METHOD)) {
@@ -2316,11 +2336,12 @@ var Retry = class {
     clearTimeout(this.#timer);
     this.error = error;
     this.isDue = false;
-    if (policy !== "final") {
+    if (policy !== "final" || error instanceof ListTooLargeError) {
+      const delay = error instanceof ListTooLargeError ? error.retryAfterMs : retryDelay(this.#failures++, Math.random());
       this.#timer = setTimeout(() => {
         this.isDue = true;
         this.#context.run();
-      }, retryDelay(this.#failures++, Math.random()));
+      }, delay);
     }
     const needsToken = policy === "unauthenticated" || policy === "unauthorized" && this.#tokenRequests < TOKEN_REQUESTS_MAX;
     if (needsToken && this.#context.requestToken(this.#acceptedOn !== void 0 && this.#acceptedOn !== this.#context.session)) {

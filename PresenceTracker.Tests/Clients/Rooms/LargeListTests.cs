@@ -9,6 +9,7 @@ namespace PresenceTracker.Tests.Clients.Rooms;
 public sealed class LargeListTests
 {
     private readonly VirtualScheduler _time = new();
+    private Task[] _joins = [];
 
     [Theory]
     [InlineData(true)]
@@ -18,31 +19,70 @@ public sealed class LargeListTests
         var link = new SlowLink(_time) { RepliesFirst = repliesFirst };
 
         var rooms = Join(link, "large:1", "large:2", "chat");
-        _time.Advance(seconds: 600);
+        _time.Advance(seconds: 900);
 
         Assert.All(rooms[..2], room => Assert.Equal((Failed, PresenceErrorCodes.TooLarge), (room.Status, room.Error?.GetErrorCode())));
         Assert.Contains("WatchPage", rooms[0].Error!.Message, StringComparison.Ordinal);
-        Assert.Equal((Active, 7), (rooms[2].Status, link.Connections));
+        Assert.Equal((Active, repliesFirst ? 15 : 13), (rooms[2].Status, link.Connections));
     }
 
     [Theory]
-    [InlineData(2, Active)]
-    [InlineData(3, Failed)]
-    public void Two_lost_connections_cause_no_error_and_a_failed_list_is_tried_on_a_later_one(int losses, PresenceSubscriptionStatus status)
+    [InlineData(2, true, Active)]
+    [InlineData(3, true, Failed)]
+    [InlineData(3, false, Failed)]
+    [InlineData(5, false, Failed)]
+    [InlineData(9, true, Failed)]
+    public async Task A_room_recovers_by_itself_after_connections_that_went_silent(
+        int losses,
+        bool repliesFirst,
+        PresenceSubscriptionStatus meanwhile
+    )
     {
-        var link = new SlowLink(_time) { SlowConnections = losses };
-        var room = Join(link, "large:1")[0];
+        var room = Join(new SlowLink(_time) { SlowConnections = losses, RepliesFirst = repliesFirst }, "large:1")[0];
+        _time.Advance(seconds: 50);
+        Assert.Equal(meanwhile, room.Status);
+
+        _time.Advance(seconds: 3_000);
+
+        Assert.Equal((Active, null), (room.Status, room.Error));
+        await _joins[0].InTime();
+    }
+
+    [Fact]
+    public void A_large_list_is_retried_ever_less_often_whatever_else_reconnects_and_not_after_a_leave()
+    {
+        var link = new SlowLink(_time);
+        var rooms = Join(link, "large:1", "chat");
         _time.Advance(seconds: 600);
-        Assert.Equal(status, room.Status);
+        Assert.Equal(7, link.LargeLists);
 
         link.Disconnect();
-        _time.Advance(seconds: 10);
+        _time.Advance(seconds: 5);
+        Assert.Equal((Failed, Active, 7), (rooms[0].Status, rooms[1].Status, link.LargeLists));
 
-        Assert.Equal(Active, room.Status);
+        _time.Advance(seconds: 3_000);
+        Assert.Equal((Failed, Active, 12), (rooms[0].Status, rooms[1].Status, link.LargeLists));
+
+        _ = rooms[0].LeaveAsync();
+        _time.Advance(seconds: 3_000);
+        Assert.Equal(12, link.LargeLists);
+    }
+
+    [Fact]
+    public async Task A_first_join_that_never_gets_its_reply_throws_after_six_connections()
+    {
+        var link = new SlowLink(_time) { RepliesFirst = false };
+
+        Join(link, "large:1");
+        _time.Advance(seconds: 3_000);
+
+        var error = await Assert.ThrowsAnyAsync<HubException>(() => _joins[0].InTime());
+        Assert.Equal((PresenceErrorCodes.TooLarge, 6), (error.GetErrorCode(), link.LargeLists));
     }
 
     [Theory]
     [InlineData("no list", 5, 15)]
+    [InlineData("no reply", 8, 15)]
     [InlineData("no reply", 1, 200)]
     public void A_hub_that_sends_no_list_or_hangs_causes_no_error(string topic, int drops, int secondsBetweenDrops)
     {
@@ -63,7 +103,7 @@ public sealed class LargeListTests
         var link = new SlowLink(_time);
 
         var room = Join(link, "held back")[0];
-        _time.Advance(seconds: 600);
+        _time.Advance(seconds: 60);
 
         Assert.Equal((Failed, 4), (room.Status, link.Connections));
     }
@@ -82,7 +122,7 @@ public sealed class LargeListTests
         var client = new PresenceHubClient(link, new() { SynchronizationContext = _time.Context }, _time, new Random(1));
         var rooms = Array.ConvertAll(topics, topic => new PresenceRoom(client, topic));
         client.Start();
-        Array.ForEach(rooms, room => _ = room.JoinAsync("ann"));
+        _joins = [.. rooms.Select(room => room.JoinAsync("ann"))];
         return rooms;
     }
 
@@ -98,6 +138,8 @@ public sealed class LargeListTests
         public int SlowConnections { get; init; } = int.MaxValue;
 
         public int Connections { get; private set; }
+
+        public int LargeLists { get; private set; }
 
         public Func<Task<string?>>? TokenProvider { get; set; }
 
@@ -134,6 +176,7 @@ public sealed class LargeListTests
             }
 
             _isBlocked = topic.StartsWith("large", StringComparison.Ordinal) && Connections <= SlowConnections;
+            LargeLists += _isBlocked ? 1 : 0;
             if (RepliesFirst || !_isBlocked)
                 reply.SetResult(JsonElement.Parse("null"));
             if (_isBlocked)

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HttpTransportType, HubConnectionBuilder, LogLevel } from "@microsoft/signalr";
-import { withConnectTimeout } from "../dist/index.js";
+import { PresenceClient, withConnectTimeout } from "../dist/index.js";
+import { record, setUp } from "./support/scenario.js";
 
 /** One that is never answered. */
 class DeafSocket {
@@ -32,3 +33,32 @@ test("an attempt to connect to a server that does not answer ends after 15 s", a
 
   await assert.rejects(start, /failed to connect/);
 });
+
+for (const raisesClose of [true, false]) {
+  test(`a client retries once and can restart if closing a connecting socket raises ${raisesClose ? "an" : "no"} event`, async t => {
+    const { wait } = setUp(t);
+    let attempts = 0;
+    class WebSocket extends DeafSocket {
+      constructor() {
+        super();
+        attempts++;
+      }
+
+      close() {
+        if (raisesClose) setTimeout(() => super.close(), 1000);
+      }
+    }
+    const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets, WebSocket };
+    const client = new PresenceClient(new HubConnectionBuilder().withUrl("http://hub", options).configureLogging(LogLevel.None).build());
+    const failures = record(client, "disconnected");
+
+    client.start();
+    await wait(20_000);
+    assert.deepEqual([attempts, failures.length], [2, 1]);
+
+    await Promise.all([client.stop(), wait(3000)]);
+    client.start();
+    await wait(100);
+    assert.deepEqual([attempts, failures.length], [3, 1]);
+  });
+}

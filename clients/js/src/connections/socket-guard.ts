@@ -32,6 +32,9 @@ export const guardSocket = (Socket: typeof WebSocket, { getSignal, isHandshakeNe
         pending = undefined;
         if (socket.readyState === SOCKET_CONNECTING) {
           socket.close();
+
+          // Some versions of Bun raise no event for this. SignalR ignores a second one.
+          socket.onclose?.({ type: "close" } as CloseEvent);
         }
       });
       attempted?.(undefined);

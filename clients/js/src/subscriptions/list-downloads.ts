@@ -1,9 +1,15 @@
 import { RefusedError } from "../common/refused-error.js";
 import { PROBE_METHOD, type Session } from "../connections/session.js";
+import { ListTooLargeError } from "./list-too-large-error.js";
 
 const OVERDUE_AFTER_MS = 3000;
 const PROBED_MS_MAX = 120_000;
-const LOSSES_MAX = 3;
+const LOSSES_BEFORE_PAUSE = 3;
+const FIRST_PAUSE_MS = 30_000;
+const PAUSE_MS_MAX = 600_000;
+
+// The timer of a retry can fire slightly early.
+const TIMER_MARGIN_MS = 100;
 
 // A stuck list ends the connection within SignalR's server timeout of 30 s. A call that has no reply for longer hangs on the server.
 const UNANSWERED_MS_MAX = 33_000;
@@ -24,24 +30,23 @@ interface Download {
 export class ListDownloads {
   // By topic, in the order of the calls.
   readonly #pending = new Map<string, Download>();
-  readonly #losses = new Map<string, number>();
+  readonly #losses = new Map<string, { count: number; retryAt: number }>();
 
-  /** Makes a call after which the server sends the topic's list, unless that list has cost too many connections. */
+  /** Makes a call after which the server sends the topic's list, unless that list is paused after lost connections. */
   async request<T>(topic: string, session: Session, call: () => Promise<T>): Promise<T> {
-    if (this.#losses.get(topic) === LOSSES_MAX) {
-      throw new RefusedError(
-        `The list of '${topic}' is too large for this connection, which was lost ${LOSSES_MAX} times while loading it. ` +
-          "Join without the list, and use a view such as watchPage.",
-        { code: "TooLarge" },
-      );
+    const { count = 0, retryAt = 0 } = this.#losses.get(topic) ?? {};
+    const pause = retryAt - performance.now();
+    if (pause > TIMER_MARGIN_MS) {
+      throw new ListTooLargeError(topic, count, pause);
     }
 
-    // A list's last attempt gets a head start, so that it cannot fail because another list overtakes it.
-    if ([...this.#pending.keys()].some(other => this.#losses.get(other) === LOSSES_MAX - 1)) {
+    // A list that risks a pause gets a head start, so that it cannot fail because another list overtakes it.
+    if ([...this.#pending.keys()].some(other => this.#lossesOf(other) >= LOSSES_BEFORE_PAUSE - 1)) {
       await new Promise(resolve => setTimeout(resolve, OVERDUE_AFTER_MS));
-      if (session.ended.aborted) {
-        return call(); // Rejects, as any call of an ended session does.
-      }
+    }
+
+    if (session.ended.aborted) {
+      return call(); // Rejects, as any call of an ended session does.
     }
 
     const startedAt = performance.now();
@@ -49,13 +54,10 @@ export class ListDownloads {
     const isPending = () => this.#pending.get(topic) === download;
     this.#stopWaiting(topic);
     this.#pending.set(topic, download);
+    this.#probeLater(topic, download, session);
     try {
       const result = await call();
-      if (isPending()) {
-        this.#probeLater(topic, download, session);
-        download.isAccepted = true;
-      }
-
+      download.isAccepted = true;
       return result;
     } catch (error) {
       if (isPending() && error instanceof RefusedError) {
@@ -81,16 +83,19 @@ export class ListDownloads {
     // Only one list is at fault. The others, and their replies, were waiting behind it.
     const [suspect] = overdue.find(([, download]) => download.isAccepted) ?? overdue[0] ?? [];
     if (suspect !== undefined) {
-      this.#losses.set(suspect, (this.#losses.get(suspect) ?? 0) + 1);
-    } else {
-      // The next connection may use a faster network, so each failed list gets one more attempt.
-      this.#losses.forEach((losses, topic) => this.#losses.set(topic, Math.min(losses, LOSSES_MAX - 1)));
+      const count = this.#lossesOf(suspect) + 1;
+      const pause = count < LOSSES_BEFORE_PAUSE ? 0 : Math.min(FIRST_PAUSE_MS * 2 ** (count - LOSSES_BEFORE_PAUSE), PAUSE_MS_MAX);
+      this.#losses.set(suspect, { count, retryAt: now + pause });
     }
 
     this.#pending.forEach((_, topic) => this.#stopWaiting(topic));
   }
 
-  /** A starting or busy node holds the list back, and a derived hub may send none. A reply shows that no list is blocking yet. */
+  #lossesOf(topic: string): number {
+    return this.#losses.get(topic)?.count ?? 0;
+  }
+
+  /** A slow authorizer or a busy node holds the list back, and a derived hub may send none. A reply shows that no list is blocking yet. */
   #probeLater(topic: string, download: Download, session: Session): void {
     const onReply = (error: unknown) => {
       if (this.#pending.get(topic) !== download || !RefusedError.isAnswer(error, PROBE_METHOD)) {

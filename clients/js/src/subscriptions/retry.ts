@@ -2,6 +2,7 @@ import type { RefusedError } from "../common/refused-error.js";
 import { policyOf } from "../connections/error-policy.js";
 import { retryDelay } from "../connections/retry-delay.js";
 import type { Session } from "../connections/session.js";
+import { ListTooLargeError } from "./list-too-large-error.js";
 
 // An "unauthorized" call is tried with this many new tokens; then the user is assumed to have no access. "unauthenticated" has no limit.
 const TOKEN_REQUESTS_MAX = 4;
@@ -56,11 +57,12 @@ export class Retry {
     clearTimeout(this.#timer);
     this.error = error;
     this.isDue = false;
-    if (policy !== "final") {
+    if (policy !== "final" || error instanceof ListTooLargeError) {
+      const delay = error instanceof ListTooLargeError ? error.retryAfterMs : retryDelay(this.#failures++, Math.random());
       this.#timer = setTimeout(() => {
         this.isDue = true;
         this.#context.run();
-      }, retryDelay(this.#failures++, Math.random()));
+      }, delay);
     }
 
     const needsToken = policy === "unauthenticated" || (policy === "unauthorized" && this.#tokenRequests < TOKEN_REQUESTS_MAX);

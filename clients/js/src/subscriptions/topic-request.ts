@@ -1,6 +1,7 @@
 import type { RefusedError } from "../common/refused-error.js";
 import type { SubscriptionStatus, TopicMessage } from "../common/types.js";
 import { policyOf } from "../connections/error-policy.js";
+import { ListTooLargeError } from "./list-too-large-error.js";
 import type { Change } from "./topic-state.js";
 
 /** What the server sends about the users of a topic: all of them, or only their number. */
@@ -133,7 +134,7 @@ export class TopicRequest {
 
   /** Returns true if the request is closed or a caller has received the error. Otherwise the topic must retry the call. */
   tryReject(error: RefusedError, { isUpdate }: { isUpdate: boolean }): boolean {
-    if (this.closedBy || this.isDeclarative) {
+    if (this.closedBy || this.isDeclarative || (error instanceof ListTooLargeError && error.isTentative && !this.#lastAccepted)) {
       return this.closedBy !== undefined;
     }
 
