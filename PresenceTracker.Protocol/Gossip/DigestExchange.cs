@@ -24,7 +24,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
 
     public void OnRoot(Peer peer, GossipMessage.DigestRoot message, GossipStep step)
     {
-        peer.IsSynced = message.Synced;
+        peer.RecordSyncState(message.Synced);
         peer.RootReceivedAt = step.Now;
         peer.Receipts.OnAckRequested(message.LastPush, step);
         if (message.Root == state.Contexts.Root)
@@ -42,7 +42,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
 
     public void OnEqual(Peer peer, GossipMessage.DigestEqual message, MonotonicTime now)
     {
-        peer.IsSynced = message.Synced;
+        peer.RecordSyncState(message.Synced);
         // Ignore a response meant for an earlier process at this address: it is for a synced node, or for a hash that we never sent.
         if (!sync.IsSynced && (message.ToSynced || !sync.HasSentRoot(message.Root)))
             return;
@@ -59,7 +59,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
             return false;
         }
 
-        peer.IsSynced = message.Synced;
+        peer.RecordSyncState(message.Synced);
 
         var (grid, unequal) = CompareHashes(message, theirs);
         if (unequal.Count == 0)
@@ -86,7 +86,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
             return false;
         }
 
-        peer.IsSynced = message.Synced;
+        peer.RecordSyncState(message.Synced);
         peer.DigestTimeout.OnResponse(message.AnswerTo, step.Now);
         peer.PendingRequest = null;
         foreach (var (replica, context) in message.Contexts)
@@ -226,7 +226,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
     {
         if (peer.Reading is { } reading)
         {
-            reading.Compare(grid, unequal, peer.IsSynced == true);
+            reading.Compare(grid, unequal, peer.SyncState == PeerSyncState.Synced);
             Finish(peer, reading, now);
         }
     }

@@ -38,8 +38,7 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens,
 
     public bool IsSuspect { get; set; }
 
-    /// <summary>What the peer last reported about itself. Null before its first digest.</summary>
-    public bool? IsSynced { get; set; }
+    public PeerSyncState SyncState { get; private set; }
 
     /// <summary>When the peer last began a comparison; null if never. A routine comparison skips a peer that did so recently.</summary>
     public MonotonicTime? RootReceivedAt { get; set; }
@@ -68,6 +67,17 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens,
 
     /// <summary>Whether the peer is not suspect and keeps up with its pushes, as far as this node knows.</summary>
     public bool AcceptsPushes(MonotonicTime now) => Window.IsOpen(now) && !IsSuspect;
+
+    public void RecordSyncState(bool isSynced) => SyncState = isSynced ? PeerSyncState.Synced : PeerSyncState.Syncing;
+}
+
+/// <summary>Whether a peer has caught up with the cluster, according to its latest digest.</summary>
+internal enum PeerSyncState
+{
+    /// <summary>It has sent no digest yet, so it may have the cluster's state.</summary>
+    Unknown,
+    Syncing,
+    Synced,
 }
 
 /// <summary>How well this node and a peer keep up with each other, for monitoring.</summary>

@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// <remarks>
 /// A context is the sequence number up to which a node has applied all operations of a replica (one shard of one node). A peer reports its
 /// contexts in a digest, which starts with one root hash over all of them. The target, which this node must reach, is the highest contexts
-/// in the digests of synced peers. A peer's <c>IsSynced</c> is null until it has reported it; <c>IsInTarget</c> means its digest was read.
+/// in the digests of synced peers. A peer's <c>IsInTarget</c> means that its digest was read.
 /// </remarks>
 internal sealed class SyncRule(GossipState state)
 {
@@ -72,7 +72,7 @@ internal sealed class SyncRule(GossipState state)
     /// <summary>Call this after removing the peer.</summary>
     public void PeerRemoved(Peer peer, MonotonicTime now)
     {
-        if (peer.IsSynced == true)
+        if (peer.SyncState == PeerSyncState.Synced)
         {
             _lostSyncedAt = now;
         }
@@ -159,14 +159,15 @@ internal sealed class SyncRule(GossipState state)
     {
         // Unsynced peers do not count towards the peers that must be read. Otherwise two nodes that join at the same time would wait for
         // each other.
-        var required = Math.Max(1, state.Peers.All.Where(peer => peer.IsSynced != false).Take(PeersRequired).Count());
+        var possibleSources = state.Peers.All.Where(peer => peer.SyncState is PeerSyncState.Synced or PeerSyncState.Unknown);
+        var required = Math.Max(1, possibleSources.Take(PeersRequired).Count());
         var peersRead = state.Peers.All.Count(peer => peer.IsInTarget);
         MonotonicTime? due = null;
         if (peersRead >= required && _target.IsReached(step.Now, out due))
         {
             BecomeSynced(isAlone: false, step);
         }
-        else if (peersRead == 0 && state.Peers.All.All(peer => peer.IsSynced == false && Precedes(state.Self, peer.Id)))
+        else if (peersRead == 0 && state.Peers.All.All(peer => peer.SyncState == PeerSyncState.Syncing && Precedes(state.Self, peer.Id)))
         {
             // No peer is synced and this node is the oldest, so it goes first, once a synced node has had time to appear. Wait longer if a
             // synced peer was lost, because it had the full state and may be wrongly considered dead.
