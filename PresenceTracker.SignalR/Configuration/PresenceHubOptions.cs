@@ -58,7 +58,8 @@ public sealed class PresenceHubOptions
 
     /// <summary>
     /// Whether the WebSockets of <c>MapPresenceSocket</c> and of hubs that use presence are compressed, for clients that offer
-    /// permessage-deflate. It costs CPU time and native memory for each connection. Default: false.
+    /// permessage-deflate. It costs CPU time and native memory for each connection, so clients over a budget that follows the
+    /// process's memory limit connect without compression. Default: false.
     /// </summary>
     /// <remarks>Do not send secrets on a connection that also carries text from other users. The compressed size can reveal them.</remarks>
     public bool CompressWebSockets { get; set; }

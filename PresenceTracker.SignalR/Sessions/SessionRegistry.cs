@@ -47,6 +47,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         Metrics = new SessionMetrics(tracker.Self.Address, this);
         Rejections = new RejectionLog(this, logger);
         BacklogWarning = new BacklogWarning(tracker, logger);
+        Compression = new CompressionBudget(tracker, logger);
         var open = new OpenConnections(tracker, this);
         Connections = new ConnectionTracker(tracker, Options, open);
         if ((Options.ConnectionsPerKeyMax ?? Options.TopicsPerKeyMax) is not null)
@@ -105,6 +106,8 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     public RejectionLog Rejections { get; }
 
     public BacklogWarning BacklogWarning { get; }
+
+    public CompressionBudget Compression { get; }
 
     public IEnumerable<ClientSession> All => _sessions.Select(entry => entry.Value);
 

@@ -39,7 +39,7 @@ internal sealed class PresenceWebSocketFeature(
     public async Task<WebSocket> AcceptAsync(WebSocketAcceptContext context)
     {
         // ASP.NET Core shares its default context among all sockets of the process, so it must not be changed.
-        if (sessions.Options.CompressWebSockets)
+        if (sessions.Options.CompressWebSockets && sessions.Compression.TryReserve(http))
             context = new() { SubProtocol = context.SubProtocol, DangerousEnableCompression = true };
         var socket = await inner.AcceptAsync(context).ConfigureAwait(false);
         if (liftLimitAfter is not { } liftAfter || UnsentBytesLimit.TryApplyTo(http) is not { } limit)
