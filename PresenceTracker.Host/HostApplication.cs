@@ -172,8 +172,8 @@ internal static partial class HostApplication
             OnPrepareResponse = file => PresencePageEndpoints.SetHeaders(file.Context.Response.Headers, hasImages: true),
         };
         ClientScripts.UseIn(app);
-        app.UseDefaultFiles().UseStaticFiles(page);
-        app.UseCors().UseMiddleware<OriginMiddleware>();
+        app.UseMiddleware<TrailingSlashMiddleware>().UseDefaultFiles().UseStaticFiles(page);
+        app.UseCors().UseMiddleware<OriginMiddleware>().UseMiddleware<PageCredentialMiddleware>();
         if (settings.Tokens is not null)
             app.UseAuthentication().UseMiddleware<TokenGate>();
         app.MapPresenceApi();

@@ -33,16 +33,13 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
 
     /// <summary>Firefox does that when the user follows a link that ends in a download.</summary>
     [BrowserFact]
-    public async Task The_list_stays_live_if_the_browser_closes_its_stream_without_an_event()
+    public async Task The_list_stays_live_if_the_browser_cancels_its_stream()
     {
         var page = await chromium.NewPageAsync();
-        await page.AddInitScriptAsync(
-            "window.EventSource = class extends EventSource { constructor(url) { super(url); window.stream = this; } };"
-        );
         await page.GotoAsync($"{shared.Host.Origin}/?room=download&name=ann");
         await Expect(Row(page, "ann")).ToContainTextAsync("you");
 
-        await page.EvaluateAsync("() => stream.close()");
+        await page.RunAndWaitForRequestAsync(() => page.EvaluateAsync("() => window.stop()"), new Regex("/events"));
         await shared.Host.PutAsync("download", "bob");
 
         await Expect(Row(page, "bob")).ToBeVisibleAsync();

@@ -28,6 +28,10 @@ internal static class OpenApiDescription
         };
         document.AddComponent(Bearer, scheme);
 
+        // Behind a proxy, the request's scheme and host may not be the public ones.
+        foreach (var server in document.Servers ?? [])
+            server.Url = Uri.TryCreate(server.Url, UriKind.Absolute, out var url) ? $"/{url.AbsolutePath.Trim('/')}" : "/";
+
         // The only optional member of a request body.
         document.Components!.Schemas!["PresenceLine"].Required!.Remove("meta");
         return Task.CompletedTask;

@@ -55,8 +55,17 @@ internal sealed partial class OriginMiddleware(RequestDelegate next, HostSetting
 
     private static bool IsSameOrigin(string origin, HttpRequest request) =>
         Uri.TryCreate(origin, UriKind.Absolute, out var site)
-        && Uri.TryCreate($"{request.Scheme}://{request.Host}", UriKind.Absolute, out var own)
+        && Uri.TryCreate($"{PublicSchemeOf(request)}://{request.Host}", UriKind.Absolute, out var own)
         && site.GetLeftPart(UriPartial.Authority).Equals(own.GetLeftPart(UriPartial.Authority), StringComparison.OrdinalIgnoreCase);
+
+    // The header needs no trusted proxy, because another origin's page cannot add it without a preflight. Its first value is the browser's.
+    // Traefik sends wss for a WebSocket, which ASP.NET Core's forwarded headers middleware moves into the scheme.
+    private static string PublicSchemeOf(HttpRequest request) =>
+        IsSecure(request.Scheme) || IsSecure(request.Headers.GetCommaSeparatedValues("X-Forwarded-Proto").FirstOrDefault())
+            ? "https"
+            : "http";
+
+    private static bool IsSecure(string? scheme) => scheme?.ToUpperInvariant() is "HTTPS" or "WSS";
 
     // Web views have their own schemes, and hosts that Uri rejects, such as app://-. A page loaded from a file sends file:// or null.
     [GeneratedRegex(@"^(?<origin>null|file://|(?!https?:|wss?:)[a-z][a-z0-9+.-]*://[\w.-]+(:\d+)?)/?$", RegexOptions.IgnoreCase)]

@@ -2,6 +2,11 @@
 
 const TIMEOUT_MS = 5000;
 
+// The node's PageCredentialMiddleware knows this prefix. The rest is random, because tabs share cookies but not credentials.
+const COOKIE_NAME = `presence-credential-${crypto.getRandomValues(new Uint32Array(3)).join('-')}`;
+const COOKIE_SECONDS = 20;
+const COOKIE_LENGTH_MAX = 4000;
+
 /** The node rejected the request. The message is the detail of its problem response. */
 export class ApiError extends Error {
     constructor(status, problem) {
@@ -35,6 +40,23 @@ export function userOfToken(token) {
     }
 }
 
+/**
+ * The token callback for the hub. A WebSocket's token is part of its URL, which proxies log. So the credential goes into a cookie that
+ * lasts for one connection attempt, and the token only names that cookie.
+ */
+export function hubToken() {
+    const value = encodeURIComponent(apiKey.value);
+    const isLargeUserToken = value.length > COOKIE_LENGTH_MAX && value.startsWith('eyJ');
+    if (!value || isLargeUserToken) {
+        return apiKey.value;
+    }
+
+    const path = new URL('../hubs/', import.meta.url).pathname;
+    const secure = location.protocol === 'https:' ? '; Secure' : '';
+    document.cookie = `${COOKIE_NAME}=${value}; Path=${path}; Max-Age=${COOKIE_SECONDS}; SameSite=Strict${secure}`;
+    return COOKIE_NAME;
+}
+
 export const getNodes = () => getJson('api/nodes');
 
 export const getCount = topic => getJson(`api/topics/-/count?${query({ topic })}`);
@@ -53,9 +75,27 @@ export async function getReadiness() {
     }
 }
 
-// An EventSource cannot send headers.
-export const eventsUrl = topic =>
-    `api/topics/-/events?${query({ topic, nodes: true, ...(apiKey.value ? { access_token: apiKey.value } : {}) })}`;
+/** Yields the { name, data } of a topic's events until the stream ends. Uses fetch, because an EventSource cannot send headers. */
+export async function* readEvents(topic, signal) {
+    const response = await send(`api/topics/-/events?${query({ topic, nodes: true })}`, { signal });
+    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+    let name = '';
+    let unfinished = '';
+    for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+        const lines = chunk.value.split('\n');
+        lines[0] = unfinished + lines[0];
+        unfinished = lines.pop();
+
+        // The node writes each event's name, and then its JSON on one line.
+        for (const line of lines) {
+            if (line.startsWith('event:')) {
+                name = line.slice('event:'.length).trim();
+            } else if (line.startsWith('data:')) {
+                yield { name, data: JSON.parse(line.slice('data:'.length)) };
+            }
+        }
+    }
+}
 
 /** Sends the hub's negotiation request, because a failed WebSocket does not reveal why the node rejected it. */
 export const negotiate = () => send('hubs/presence/negotiate?negotiateVersion=1', { method: 'POST' });

@@ -1,7 +1,7 @@
 // The user's own presence. It is owned by a connection to this node's hub, which reconnects automatically.
 
 import { Presence, PresenceClient, withConnectTimeout } from '../lib/presence-tracker-client/index.js';
-import { ApiError, apiKey, negotiate } from './api.js';
+import { ApiError, hubToken, negotiate } from './api.js';
 
 const { HttpTransportType, HubConnectionBuilder, LogLevel } = globalThis.signalR;
 
@@ -28,7 +28,7 @@ export class OwnPresence {
         this.#handlers = handlers;
         const hub = new HubConnectionBuilder()
             .withUrl('hubs/presence', withConnectTimeout({
-                accessTokenFactory: () => apiKey.value,
+                accessTokenFactory: hubToken,
                 skipNegotiation: true,
                 transport: HttpTransportType.WebSockets,
             }))

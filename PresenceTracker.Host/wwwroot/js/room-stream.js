@@ -1,9 +1,8 @@
 // The event stream of one room. It reconnects until it is closed.
 
-import { ApiError, eventsUrl, getCount } from './api.js';
+import { ApiError, getCount, readEvents } from './api.js';
 
 const RETRY_DELAY_MS = 1000;
-const CHECK_INTERVAL_MS = 1000;
 
 /**
  * Calls these handlers: state(state) after each connect, diff(diff) for each change, lost() when the stream fails, returning(), which is
@@ -12,7 +11,7 @@ const CHECK_INTERVAL_MS = 1000;
 export class RoomStream {
     #topic;
     #handlers;
-    #source = null;
+    #request = null;
     #timer = 0;
     #isClosed = false;
 
@@ -25,23 +24,25 @@ export class RoomStream {
     close() {
         this.#isClosed = true;
         clearTimeout(this.#timer);
-        this.#source?.close();
+        this.#request.abort();
     }
 
-    #open() {
-        // Uses a new EventSource each time, because the browser stops reconnecting after any status other than 200.
-        const source = this.#source = new EventSource(eventsUrl(this.#topic));
-        source.addEventListener('presence_state', event => this.#handlers.state(JSON.parse(event.data)));
-        source.addEventListener('presence_diff', event => this.#handlers.diff(JSON.parse(event.data)));
-        const fail = () => {
-            clearInterval(check);
-            source.close();
-            this.#lost();
-        };
-        source.addEventListener('error', fail);
+    async #open() {
+        const request = this.#request = new AbortController();
+        const handlers = { presence_state: this.#handlers.state, presence_diff: this.#handlers.diff };
+        try {
+            for await (const { name, data } of readEvents(this.#topic, request.signal)) {
+                request.signal.throwIfAborted();
+                handlers[name]?.(data);
+            }
+        } catch (error) {
+            if (!this.#isClosed) {
+                console.debug('The event stream has failed.', error);
+            }
+        }
 
-        // Firefox closes the stream without an event when a navigation begins, even one that ends in a download and keeps the page.
-        const check = setInterval(() => source.readyState === EventSource.CLOSED && fail(), CHECK_INTERVAL_MS);
+        request.abort();
+        await this.#lost();
     }
 
     async #lost() {
@@ -50,7 +51,7 @@ export class RoomStream {
         }
 
         this.#handlers.lost();
-        // An EventSource does not reveal why it failed. An ordinary request does, and fails until the node is ready.
+        // A stream can end without a reason. An ordinary request does, and fails until the node is ready.
         const answer = await this.#probe();
         if (this.#isClosed) {
             return;
