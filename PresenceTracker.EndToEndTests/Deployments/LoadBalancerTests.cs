@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Http.Connections;
 using PresenceTracker.EndToEndTests.Clients;
 
 namespace PresenceTracker.EndToEndTests.Deployments;
@@ -9,42 +9,45 @@ public sealed class LoadBalancerTests(ITestOutputHelper output)
     private const int MovingUsers = 200;
     private const int OtherUsers = 40;
 
-    [Fact]
-    public Task Rolling_restart_behind_nginx_causes_no_outage() => RestartAsync("nginx", (file, hosts) =>
-        {
-            var text = Repository.Read("packaging", "nginx.conf");
-            text = Replace(text, "resolver .*", _ => "");
-            text = Replace(text, "server presence:5000 resolve(.*)", match => ForEach(hosts, host => $"server {host}{match.Groups[1]}"));
-            return (text, ["-e", "stderr", "-c", file, "-g", $"daemon off; master_process off; pid {file}.pid;"]);
-        });
-
-    [Fact]
-    public Task Rolling_restart_behind_HAProxy_causes_no_outage() => RestartAsync("haproxy", (file, hosts) =>
-        {
-            var text = Repository.Read("packaging", "haproxy.cfg");
-            return (Replace(text, @"( *server node\d \S+\n)+", _ => ForEach(hosts, host => $"server {host} {host}")), ["-db", "-f", file]);
-        });
-
-    private static string ForEach(IEnumerable<string> hosts, Func<string, string> line) =>
-        string.Concat(hosts.Select(host => line(host) + "\n"));
-
-    private static string Replace(string text, string pattern, MatchEvaluator replacement)
+    [Theory]
+    [InlineData("nginx")]
+    [InlineData("haproxy")]
+    [InlineData("caddy")]
+    [InlineData("traefik")]
+    public async Task Rolling_restart_causes_no_outage(string program)
     {
-        Assert.Matches(pattern, text);
-        return Regex.Replace(text, pattern, replacement);
+        await JavaScriptClient.BuiltAsync();
+        await ThirdPartyClients.InstalledAsync();
+        await using var cluster = await HostCluster.StartAsync(2);
+        await using var balancer = await new ReverseProxy(program, cluster.Hosts).StartAsync();
+        await AssertSessionsAreStickyAsync(balancer.Url);
+        await using var moving = await JavaScriptCrowd.OpenAsync("moving", balancer.Url, MovingUsers);
+        await using var others = await JavaScriptCrowd.OpenAsync("ours", balancer.Url, OtherUsers);
+        var began = Stopwatch.GetTimestamp();
+
+        var replaced = ReplaceHostsAsync(cluster);
+        List<string> failures = [];
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+        while (!replaced.IsCompleted && await pace.WaitForNextTickAsync())
+        {
+            if (await balancer.FailureOfAsync(WebServer.PathOf("lobby", "count")) is { } failure)
+                failures.Add($"{failure} after {Stopwatch.GetElapsedTime(began).TotalSeconds:F1} s");
+        }
+
+        await replaced;
+        Assert.True(failures.Count == 0, $"{failures.Count} requests failed: {string.Join(", ", failures)}\n{balancer.Log}");
+        await moving.AssertAllStayedAsync(cluster.Hosts, MovingUsers, began, $"3 restarts behind {program}", output);
+        await others.AssertAllStayedAsync(cluster.Hosts, OtherUsers, began, $"3 restarts behind {program}", output);
     }
 
-    /// <returns>Null if the request succeeds.</returns>
-    private static async Task<string?> FailureOfAsync(HttpClient site)
+    private static async Task AssertSessionsAreStickyAsync(Uri url)
     {
-        try
+        for (var attempt = 0; attempt < 8; attempt++)
         {
-            using var response = await site.GetAsync(WebServer.PathOf("lobby", "count"));
-            return response.IsSuccessStatusCode ? null : $"{response.StatusCode}";
-        }
-        catch (HttpRequestException failure)
-        {
-            return failure.Message;
+            await using var negotiating = new HubConnectionBuilder()
+                .WithUrl(new Uri(url, "hubs/presence"), HttpTransportType.WebSockets)
+                .Build();
+            await negotiating.StartAsync().InTime();
         }
     }
 
@@ -58,39 +61,5 @@ public sealed class LoadBalancerTests(ITestOutputHelper output)
             await host.AssertCleanExitAsync();
             await (await cluster.RestartAsync(host)).ReadyAsync();
         }
-    }
-
-    /// <param name="configure">Gets the path of the file and the Hosts' addresses. Changes nothing but addresses.</param>
-    private async Task RestartAsync(string program, Func<string, string[], (string Text, string[] Arguments)> configure)
-    {
-        await JavaScriptClient.BuiltAsync();
-        await ThirdPartyClients.InstalledAsync();
-        await using var cluster = await HostCluster.StartAsync(2);
-        using var folder = new TestFolder();
-        var url = new Uri($"http://127.0.0.1:{FreePorts.Take()}/");
-        var (text, arguments) = configure(folder.Write(program, ""), [.. cluster.Hosts.Select(host => host.Url.Authority)]);
-        folder.Write(program, Replace(text, ":?8080", _ => url.Authority));
-        await using var balancer = new ChildProcess(program, $"/usr/sbin/{program}", arguments);
-        using var site = new HttpClient { BaseAddress = url };
-        await Eventually.HoldsAsync($"{program} to serve", Expect.WaitTimeout, async () =>
-            await FailureOfAsync(site) is { } failure ? $"{failure}\n{balancer.Log}" : null
-        );
-        await using var moving = await JavaScriptCrowd.OpenAsync("moving", url, MovingUsers);
-        await using var others = await JavaScriptCrowd.OpenAsync("ours", url, OtherUsers);
-        var began = Stopwatch.GetTimestamp();
-
-        var replaced = ReplaceHostsAsync(cluster);
-        List<string> failures = [];
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-        while (!replaced.IsCompleted && await pace.WaitForNextTickAsync())
-        {
-            if (await FailureOfAsync(site) is { } failure)
-                failures.Add($"{failure} after {Stopwatch.GetElapsedTime(began).TotalSeconds:F1} s");
-        }
-
-        await replaced;
-        Assert.True(failures.Count == 0, $"{failures.Count} requests failed: {string.Join(", ", failures)}\n{balancer.Log}");
-        await moving.AssertAllStayedAsync(cluster.Hosts, MovingUsers, began, $"3 restarts behind {program}", output);
-        await others.AssertAllStayedAsync(cluster.Hosts, OtherUsers, began, $"3 restarts behind {program}", output);
     }
 }

@@ -1,0 +1,12 @@
+namespace PresenceTracker.EndToEndTests.Deployments;
+
+/// <summary>The servers that <c>.ci/long Deployments</c> installs from conda-forge.</summary>
+internal static class CondaServers
+{
+    public static string PathOf(string program)
+    {
+        var path = Path.Combine(Repository.Root, "artifacts", "servers", "bin", program);
+        Assert.True(File.Exists(path), $"{path} is missing. Run .ci/long Deployments, which installs it.");
+        return path;
+    }
+}
