@@ -20,12 +20,16 @@ public sealed partial class Tracker
         : Lifecycle.IsDraining ? "The node is stopping, and is draining its connections."
         : Ready.IsCompletedSuccessfully ? "Some topics are unavailable because their shard crashed repeatedly. Restart the node."
         : IsTransportFailing ? $"The node is not connected to {Settings.Transport!.Name}. The node's log has the cause."
+        : _runtime.PeerWait.Reason is { } waiting ? waiting
         : IsStoreFailing && !_runtime.Bans.Loaded.Task.IsCompleted
             ? "The node cannot load the bans from its store or from another node. The node's log has the cause."
         : "The node is joining its cluster, or catching up with it.";
 
     /// <summary>Whether this node has a store and cannot use it at the moment. Presences are not affected.</summary>
     public bool IsStoreFailing => _runtime.StoreHealth.IsFailing;
+
+    /// <summary>Whether <see cref="PresenceTrackerOptions.WaitForPeers"/> keeps this node unready, which can last indefinitely.</summary>
+    internal bool IsWaitingForPeers => _runtime.PeerWait.IsWaiting && !Lifecycle.Synced.IsCompleted;
 
     /// <summary>Whether this node has a <see cref="PresenceTrackerOptions.Transport"/> and is not connected to it.</summary>
     internal bool IsTransportFailing => _runtime.Ports.Link?.IsConnected == false;

@@ -13,6 +13,7 @@ services:
     environment:
       PRESENCE_NODE_PUBLIC_HOST: auto
       PRESENCE_DISCOVERY_DNS: presence:4053
+      PRESENCE_WAIT_FOR_PEERS: "true"
       PRESENCE_HUB_DRAIN_TIMEOUT: 20s
       PRESENCE_LEASE_HANDOVER: "true"
       PRESENCE_STORE: Host=/run/postgresql;Username=presence;Database=presence

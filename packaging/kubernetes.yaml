@@ -54,6 +54,8 @@ spec:
           volumeMounts: [{ name: tmp, mountPath: /tmp }]
           env:
             - { name: PRESENCE_NODE_PUBLIC_HOST, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
+            # If a new pod cannot find or reach the others, the rollout stalls instead of replacing them.
+            - { name: PRESENCE_WAIT_FOR_PEERS, value: "true" }
             - { name: PRESENCE_DISCOVERY_DNS, value: "presence-nodes:4053" }
             - { name: PRESENCE_HUB_DRAIN_TIMEOUT, value: 20s }
             - { name: PRESENCE_LEASE_HANDOVER, value: "true" }
@@ -64,8 +66,8 @@ spec:
             - { name: PRESENCE_PREVIOUS_TOKEN, valueFrom: { secretKeyRef: { name: presence, key: previous-token, optional: true } } }
             # Add a jwt-secret key to the Secret to let browsers connect with user tokens. See docs/guides/any-backend.md.
             - { name: PRESENCE_JWT_SECRET, valueFrom: { secretKeyRef: { name: presence, key: jwt-secret, optional: true } } }
-            # Uncomment if an Ingress terminates TLS. Otherwise browsers receive 403.
-            #- { name: PRESENCE_ALLOWED_ORIGINS, value: "https://presence.example" }
+            # Uncomment if your pages have another origin than this service. Otherwise browsers receive 403.
+            #- { name: PRESENCE_ALLOWED_ORIGINS, value: "https://chat.example" }
           readinessProbe:
             # By default a probe sends the pod's IP address as the host. If you set AllowedHosts, include localhost for both probes.
             httpGet: { path: /health/ready, port: http, httpHeaders: [{ name: Host, value: localhost }] }

@@ -62,11 +62,17 @@ internal sealed class NamespaceNetwork : IAsyncDisposable
     public Task AcceptTestPortsAsync(int index) => RunAsync([$"ip netns exec {All[index].Name} nft flush chain ip servers input"]);
 
     /// <summary>Gives all namespaces these lines as their hosts file, which <c>ip netns exec</c> mounts.</summary>
-    public async Task SetNamesAsync(IEnumerable<string> lines)
-    {
-        foreach (var (name, _) in All)
-            await File.WriteAllLinesAsync(Path.Combine(Directory.CreateDirectory($"/etc/netns/{name}").FullName, "hosts"), lines);
-    }
+    public Task SetNamesAsync(IEnumerable<string> lines) => WriteToEtcAsync("hosts", lines);
+
+    public Task SetNameServerAsync(string address, string searchDomain) =>
+        WriteToEtcAsync("resolv.conf", [$"nameserver {address}", $"search {searchDomain}"]);
+
+    /// <summary>Drops the TCP connections of this namespace to and from that port, as a network policy does.</summary>
+    public Task DropPortAsync(int index, int port) =>
+        RunAsync(
+            from end in (string[])["sport", "dport"]
+            select $"ip netns exec {All[index].Name} nft add rule ip faults input tcp {end} {port} drop"
+        );
 
     public Task RemoveIpv4Async() => RunAsync(All.Select(machine => $"ip -4 -n {machine.Name} address flush dev eth0"));
 
@@ -83,6 +89,12 @@ internal sealed class NamespaceNetwork : IAsyncDisposable
             .. All.Select(machine => $"rm -rf /etc/netns/{machine.Name}; ip netns delete {machine.Name} || true"),
             $"ip link delete {_bridge} || true",
         ]);
+
+    private async Task WriteToEtcAsync(string file, IEnumerable<string> lines)
+    {
+        foreach (var (name, _) in All)
+            await File.WriteAllLinesAsync(Path.Combine(Directory.CreateDirectory($"/etc/netns/{name}").FullName, file), lines);
+    }
 
     private static string AddChain(string name, string table, string rule = "") =>
         $"ip netns exec {name} nft 'add table {table}; add chain {table} input {{ type filter hook input priority 0; {rule} }}'";

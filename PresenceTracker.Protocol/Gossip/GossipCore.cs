@@ -39,6 +39,9 @@ public sealed class GossipCore
         _requests = new ContextRequests(_state, _sync);
     }
 
+    /// <inheritdoc cref="SyncRule.IsWaitingForPeers"/>
+    public bool IsWaitingForPeers => _sync.IsWaitingForPeers;
+
     /// <summary>The number of digest rounds so far.</summary>
     public long Rounds => _rounds.Count;
 

@@ -80,6 +80,9 @@ public sealed record GossipOptions
     /// </summary>
     public TimeSpan LongSyncTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>Until it is met, neither timeout lets this node start a new cluster.</summary>
+    public PeerRequirement RequiredPeers { get; init; }
+
     /// <exception cref="ArgumentOutOfRangeException">Names the first option that is out of its range.</exception>
     internal void Validate()
     {

@@ -34,6 +34,17 @@ internal sealed class SyncRule(GossipState state)
     /// <summary>Whether no seed (a configured address that this node contacts at startup) is left to wait for.</summary>
     public bool HaveAllSeedsAnswered { get; set; }
 
+    /// <summary>Whether no peer has the cluster's state, and a node that must respond first may have it.</summary>
+    public bool IsWaitingForPeers => !IsSynced && !HasRequiredPeers && state.Peers.All.All(peer => peer.SyncState != PeerSyncState.Synced);
+
+    private bool HasRequiredPeers =>
+        state.Options.RequiredPeers switch
+        {
+            PeerRequirement.AnyPeer => HaveAllSeedsAnswered || _hasHadPeer,
+            PeerRequirement.AllSeeds => HaveAllSeedsAnswered,
+            _ => true,
+        };
+
     public void Start(MonotonicTime now)
     {
         _isStarted = true;
@@ -124,7 +135,7 @@ internal sealed class SyncRule(GossipState state)
     /// <summary>Call this after every input, because any input may complete the sync.</summary>
     public void Evaluate(GossipStep step)
     {
-        if (IsSynced || !_isStarted)
+        if (IsSynced || !_isStarted || IsWaitingForPeers)
         {
             return;
         }

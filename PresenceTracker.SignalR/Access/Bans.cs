@@ -15,7 +15,8 @@ internal static class Bans
     /// </param>
     /// <returns>Null if the caller can continue; otherwise an error that clients retry.</returns>
     public static async ValueTask<Refusal?> WaitUntilLoadedAsync(Tracker tracker, bool mayActFirst, CancellationToken cancellationToken) =>
-        (mayActFirst && !tracker.HasStore) || await tracker.WaitForBansAsync(cancellationToken).ConfigureAwait(false) ? null
+        tracker.IsWaitingForPeers ? Refusal.NotReady
+        : (mayActFirst && !tracker.HasStore) || await tracker.WaitForBansAsync(cancellationToken).ConfigureAwait(false) ? null
         : tracker.Stopped.IsCompleted ? Refusal.NotReady
         : NotLoaded;
 

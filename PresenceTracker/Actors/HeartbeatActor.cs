@@ -42,6 +42,7 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerAct
         if (ValidateMessageType(message))
             _part.Receive(message, this);
         Runtime.Gossip.Publish(_part.Core, Now);
+        Runtime.PeerWait.IsWaiting = _part.Core.IsWaitingForPeers;
     }
 
     public override void Execute(object effect)
@@ -71,5 +72,9 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerAct
             PushEnabled = settings.PushEnabled,
             RoundInterval = settings.GossipInterval,
             FanOut = settings.GossipFanOut,
+            RequiredPeers =
+                !settings.WaitForPeers ? PeerRequirement.None
+                : settings.HasDiscovery ? PeerRequirement.AllSeeds
+                : PeerRequirement.AnyPeer,
         };
 }

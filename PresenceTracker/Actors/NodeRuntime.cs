@@ -37,6 +37,7 @@ internal sealed class NodeRuntime : INodeContext
         _createdAt = systemClock.GetUtcNow();
         Lifecycle = new NodeLifecycle(systemClock);
         Ports = new PeerPorts(systemClock);
+        PeerWait = new PeerWait(settings.WaitForPeers);
         LastSeen = new LastSeenTimes(this, settings.LastSeenRetention, store);
         Refs = new RefSource(startedAs.Incarnation.ProcessId);
         Views = [.. Enumerable.Range(0, settings.ShardCount).Select(_ => new ShardView(LastSeen))];
@@ -111,6 +112,8 @@ internal sealed class NodeRuntime : INodeContext
     public Quarantines Quarantines { get; } = new();
 
     public GossipView Gossip { get; } = new();
+
+    public PeerWait PeerWait { get; }
 
     public LoginRegistry Logins { get; }
 

@@ -43,6 +43,7 @@ internal sealed class ReplicaMonitorActor : PartActor
     private readonly int _addressesMax;
     private readonly SeedResolver _seedResolver;
     private readonly Action<LoadSample> _onLoadSampled;
+    private readonly LogThrottle _waitLog;
     private Discovered _discovered;
     private readonly MembershipLog _membershipLog = new(Context.System);
 
@@ -59,7 +60,9 @@ internal sealed class ReplicaMonitorActor : PartActor
         _seeds = new SeedAliases(options.Seeds, self, _addressesMax);
         _seedResolver = new SeedResolver(_seeds, resolve ?? Dns.GetHostAddressesAsync, Log, self, runtime.Ports.Resolver.Family);
         _silentPeers = new SilentPeers(self, _addressesMax);
-        _discovered = new Discovered([], options.AwaitsMoreSeeds);
+        _waitLog = new LogThrottle(runtime.SystemClock) { Interval = TimeSpan.FromMinutes(1) };
+        _discovered = Discovered.Pending(discoveries);
+        runtime.PeerWait.SetPendingLookups(_discovered.PendingLookups);
 
         // Not a timer of this actor: in an application's actor system, those need the thread pool.
         var (monitor, overloadLog) = (Self, new OverloadLog(runtime.Load, runtime.Settings.OverloadProtection, Log, runtime.SystemClock));
@@ -120,7 +123,10 @@ internal sealed class ReplicaMonitorActor : PartActor
 
         if (!_discoveries.IsEmpty)
         {
-            var discovery = new DiscoveryOptions(_discoveries, settings.DiscoveryInterval, self, _addressesMax);
+            var discovery = new DiscoveryOptions(_discoveries, settings.DiscoveryInterval, self, _addressesMax)
+            {
+                WaitsForPeers = settings.WaitForPeers,
+            };
             StartChild(Props.Create(() => new DiscoveryActor(Runtime.Metrics, discovery)), DiscoveryActor.Name);
         }
     }
@@ -169,14 +175,11 @@ internal sealed class ReplicaMonitorActor : PartActor
             case LinkCheckDue(var link):
                 Handle(new MembershipInput.LinkChanged(link.IsConnected));
                 break;
-            case Discovered found when Runtime.Ports.Link is not null:
-                // The addresses of nodes behind a link are not DNS names, so there is nothing to resolve.
-                _discovered = found;
-                Handle(CurrentSeeds());
-                break;
             case Discovered found:
-                _discovered = found with { Addresses = _seeds.SetDiscovered(found.Addresses) };
+                // The addresses of nodes behind a link are not DNS names, so there is nothing to resolve.
+                _discovered = Runtime.Ports.Link is null ? found with { Addresses = _seeds.SetDiscovered(found.Addresses) } : found;
                 Handle(CurrentSeeds());
+                Runtime.PeerWait.SetPendingLookups(found.PendingLookups);
                 _seedResolver.Begin(Self);
                 break;
             case SeedResolver.Resolved resolved:
@@ -191,6 +194,8 @@ internal sealed class ReplicaMonitorActor : PartActor
                 break;
             case ResolveSeedsDue:
                 _seedResolver.Begin(Self);
+                if (Runtime.PeerWait.Reason is { } reason && _waitLog.ShouldLog(reason))
+                    Log.WaitingForPeers(Runtime.StartedAs.Address, reason);
                 break;
             case AliasesDue or AssociationEvent:
                 break;
@@ -216,6 +221,9 @@ internal sealed class ReplicaMonitorActor : PartActor
                 break;
             case MembershipEffect.NodeLive or MembershipEffect.NodeDown or MembershipEffect.NodeRemoved:
                 RefreshMembers();
+                break;
+            case MembershipEffect.SeedsContacted(var unanswered):
+                Runtime.PeerWait.SetUnansweredSeeds(unanswered);
                 break;
             case MembershipEffect.PeerStalled:
                 Runtime.Load.OnPeerStalled();

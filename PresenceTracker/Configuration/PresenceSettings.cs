@@ -25,6 +25,7 @@ public sealed partial class PresenceSettings
         ClusterName = reader.Text("cluster-name", 1, WireLimits.ClusterNameBytesMax);
         Token = reader.Token("token", "previous-token");
         Seeds = reader.Addresses("seeds", WireLimits.NodesMax, NodeAddress.Form, address => NodeAddress.IsValid(address));
+        WaitForPeers = reader.Flag("wait-for-peers");
         TlsCertificate = reader.AbsolutePath("tls.certificate");
         TlsKey = reader.AbsolutePath("tls.key");
         TlsAuthority = reader.AbsolutePath("tls.authority");
@@ -115,6 +116,9 @@ public sealed partial class PresenceSettings
 
     /// <summary>The nodes to contact at startup, as <c>host:port</c>. At most 1,000. Default: empty, which starts a new cluster.</summary>
     public ImmutableArray<string> Seeds { get; }
+
+    /// <inheritdoc cref="PresenceTrackerOptions.WaitForPeers"/>
+    public bool WaitForPeers { get; }
 
     /// <summary>DNS names that resolve to nodes, as <c>name:port</c> or <c>_service._proto.name</c>. At most 16. Default: empty.</summary>
     public ImmutableArray<string> DiscoveryDns { get; }
@@ -358,6 +362,9 @@ public sealed partial class PresenceSettings
             (nameof(DiscoveryCallback), DiscoveryCallback is null ? "" : "(a callback)"),
             (TransportConfig.Option, Transport?.Name ?? "")
         );
+
+    /// <summary>Whether the node looks up other nodes, as opposed to having only fixed seeds.</summary>
+    internal bool HasDiscovery => DiscoverySettings().Any(setting => setting.Key != "presence.seeds");
 
     /// <summary>Returns the settings that are set and that require Akka.Cluster, with their values.</summary>
     internal ImmutableArray<(string Key, string Value)> AkkaClusterSettings() =>

@@ -12,6 +12,7 @@ namespace PresenceTracker;
 /// <summary>Options for starting a node. An option that is not set uses the default from <c>reference.conf</c>.</summary>
 public sealed class PresenceTrackerOptions
 {
+    private const string WaitForPeersKey = "wait-for-peers";
     private const string Multicast = "discovery.multicast";
     private const string LeaseHandoverKey = "lease-handover";
 
@@ -86,6 +87,17 @@ public sealed class PresenceTrackerOptions
     {
         get;
         set => field = Assign(Multicast, value);
+    }
+
+    /// <summary>
+    /// Whether a starting node stays unready while a lookup fails or the nodes that it expects do not respond, so that a rolling deployment
+    /// cannot replace a cluster that it cannot reach. Default: false, with which the node becomes ready alone after 10 seconds.
+    /// </summary>
+    /// <remarks>The wait has no timeout. <see cref="Tracker.WhyNotReady"/> names what the node waits for.</remarks>
+    public bool WaitForPeers
+    {
+        get;
+        set => field = Assign(WaitForPeersKey, value);
     }
 
     /// <summary>
@@ -298,6 +310,8 @@ public sealed class PresenceTrackerOptions
             yield return SettingValue.Of("previous-token", nameof(PreviousToken), PreviousToken);
         if (Seeds.Count > 0)
             yield return SettingValue.Of("seeds", nameof(Seeds), Seeds);
+        if (WaitForPeers)
+            yield return SettingValue.Of(WaitForPeersKey, nameof(WaitForPeers), "on");
         if (DiscoveryDns.Count > 0)
             yield return SettingValue.Of("discovery.dns", nameof(DiscoveryDns), DiscoveryDns);
         if (DiscoveryFile is not null)

@@ -41,6 +41,9 @@ internal static partial class NodeLog
     )]
     public static partial void NodeReadyAlone(this ILogger log, string node);
 
+    [LoggerMessage(1095, LogLevel.Warning, "Node {Node} is not ready. {Reason}")]
+    public static partial void WaitingForPeers(this ILogger log, string node, string reason);
+
     [LoggerMessage(1012, LogLevel.Information, "Node {Node} is ready: joined and synced.")]
     public static partial void NodeReady(this ILogger log, string node);
 

@@ -23,7 +23,7 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
     private readonly CancellationTokenSource _stopping = new();
     private readonly ILogger _log = Context.GetLogger().AsLogger();
     private readonly LoopbackWarning _loopback;
-    private Discovered _reported = new([], AwaitsMore: true);
+    private Discovered _reported;
 
     public DiscoveryActor(PresenceMetrics metrics, DiscoveryOptions options)
     {
@@ -31,6 +31,7 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
         _options = options;
         _methods = [.. options.Discoveries.Select(discovery => new DiscoveryState(discovery))];
         _loopback = new LoopbackWarning(_log, options.Self);
+        _reported = Discovered.Pending(options.Discoveries);
         Receive<PollDue>(due => Poll(due.Method));
         Receive<Polled>(polled => OnPolled(polled.Method, polled.Result));
         Receive<Status.Failure>(failure => throw new InvalidOperationException("A discovery method failed.", failure.Cause));
@@ -97,7 +98,8 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
             _log.DiscoveryStatusChanged(method.Discovery.Name, status);
         }
 
-        method.Found = result.Addresses ?? method.Found;
+        if (!(_options.WaitsForPeers && MayHaveMissedAllPeers(result)))
+            method.Found = result.Addresses ?? method.Found;
         ReportToMonitor();
         if (method.MustPollAgain)
         {
@@ -110,12 +112,23 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
         }
     }
 
+    // For example, SRV records name several nodes, but only this node's name has resolved.
+    private bool MayHaveMissedAllPeers(DiscoveryResult result) =>
+        result.Faults.Any(fault => fault.Kind is DiscoveryFaultKind.Unresolved or DiscoveryFaultKind.BadLine)
+        && (result.Addresses ?? []).All(address => address == _options.Self);
+
     private void ReportToMonitor()
     {
         var all = _methods.SelectMany(method => method.Found ?? []).Distinct().Take(_options.AddressesMax).ToImmutableArray();
         var hasOthers = all.Any(address => address != _options.Self);
-        var found = new Discovered(all, AwaitsMore: !hasOthers && _methods.Any(method => method.Found is null));
-        if (found.AwaitsMore == _reported.AwaitsMore && found.Addresses.SequenceEqual(_reported.Addresses, StringComparer.Ordinal))
+        var pending = _methods.Where(method => !hasOthers && method.Found is null).Select(method => method.Discovery.Name);
+        var found = new Discovered(all, [.. pending]);
+
+        // Only a waiting node reports which lookups are pending.
+        var awaitsSame = _options.WaitsForPeers
+            ? found.PendingLookups.SequenceEqual(_reported.PendingLookups)
+            : found.AwaitsMore == _reported.AwaitsMore;
+        if (awaitsSame && all.SequenceEqual(_reported.Addresses))
         {
             return;
         }
@@ -132,8 +145,13 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
 }
 
 /// <summary>The addresses found by all sources. Replaces the previous result.</summary>
-/// <param name="AwaitsMore">Whether no other node has been found yet and some source has not yet been polled successfully.</param>
-internal sealed record Discovered(ImmutableArray<string> Addresses, bool AwaitsMore);
+/// <param name="PendingLookups">The sources that have not yet been polled successfully. Empty if another node has been found.</param>
+internal sealed record Discovered(ImmutableArray<string> Addresses, ImmutableArray<string> PendingLookups)
+{
+    public bool AwaitsMore => !PendingLookups.IsEmpty;
+
+    public static Discovered Pending(IEnumerable<IDiscovery> sources) => new([], [.. sources.Select(source => source.Name)]);
+}
 
 /// <summary>The polling state of one discovery method. Only <see cref="TryMarkChangePending"/> may be called outside the actor.</summary>
 internal sealed class DiscoveryState(IDiscovery discovery)

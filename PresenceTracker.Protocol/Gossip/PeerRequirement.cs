@@ -1,0 +1,15 @@
+namespace PresenceTracker.Protocol.Gossip;
+
+/// <summary>Which nodes must respond before a node that finds no synced peer may start a new cluster.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public enum PeerRequirement
+{
+    /// <summary>None: every wait times out.</summary>
+    None,
+
+    /// <summary>Any other node, unless this one is the only seed. For a fixed list, which keeps naming nodes that are gone.</summary>
+    AnyPeer,
+
+    /// <summary>Every seed. For discovery, where several new nodes may reach each other, but not the running cluster.</summary>
+    AllSeeds,
+}

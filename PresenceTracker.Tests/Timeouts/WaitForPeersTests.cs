@@ -1,0 +1,158 @@
+using Microsoft.Extensions.Logging;
+
+namespace PresenceTracker.Tests.Timeouts;
+
+public sealed class WaitForPeersTests : VirtualNodesTest
+{
+    private const string Gone = "127.1.0.2:4053";
+
+    private static readonly TimeSpan LongWait = Seconds(30);
+
+    // What the lookup returns besides the node itself. It fails while this is null.
+    private volatile string[]? _found;
+
+    [Fact]
+    public async Task Without_the_option_a_node_whose_lookup_fails_becomes_ready_alone()
+    {
+        var node = StartDiscovering(options => options.WaitForPeers = false);
+
+        Assert.InRange(await Time.UntilAsync(() => node.IsReady), Seconds(10), Seconds(13));
+    }
+
+    [Fact]
+    public async Task A_node_reports_its_failing_lookup_and_joins_when_it_recovers()
+    {
+        using var log = new RecordingLoggerProvider("PresenceTracker");
+        using var loggers = new LoggerFactory([log]);
+        var old = await StartWithBanAsync();
+        var node = StartDiscovering(options => options.LoggerFactory = loggers);
+
+        await AssertWaitsForAsync("DiscoveryCallback", node);
+        Assert.DoesNotContain("password", node.WhyNotReady, StringComparison.Ordinal);
+        Assert.Single(log.Entries, entry => entry.Text.Contains(node.WhyNotReady!, StringComparison.Ordinal));
+
+        _found = [old.Self.Address, Gone];
+        await AssertBecomeReadyAsync(node);
+        Assert.NotNull(node.FindBan(Room, "troll"));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task New_nodes_wait_until_they_reach_the_running_cluster(int count)
+    {
+        var old = await StartWithBanAsync();
+        var nodes = StartSeveral(count);
+        Array.ForEach(nodes, node => InMemoryTransport.Of(old).Partition(InMemoryTransport.Of(node)));
+        _found = [old.Self.Address, .. nodes.Select(node => node.Self.Address)];
+
+        await AssertWaitsForAsync(old.Self.Address, nodes);
+        Array.ForEach(nodes, node => InMemoryTransport.Of(old).Heal(InMemoryTransport.Of(node)));
+
+        await AssertBecomeReadyAsync(nodes);
+        Assert.All(nodes, node => Assert.NotNull(node.FindBan(Room, "troll")));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_new_cluster_starts_once_the_lookup_names_no_dead_node(int count)
+    {
+        _found = [Gone];
+        var nodes = StartSeveral(count);
+        await AssertWaitsForAsync(Gone, nodes);
+
+        _found = [.. nodes.Select(node => node.Self.Address)];
+
+        await AssertBecomeReadyAsync(nodes);
+        Assert.All(nodes, node => Assert.Equal(count, node.Nodes.Count(peer => peer.State == NodeState.Up)));
+    }
+
+    [Fact]
+    public async Task A_lookup_that_fails_for_all_other_nodes_is_not_a_definite_answer()
+    {
+        _found = ["not an address"];
+
+        await AssertWaitsForAsync("DiscoveryCallback", StartDiscovering());
+    }
+
+    [Fact]
+    public async Task A_node_that_finds_only_itself_is_ready_at_once_and_stays_ready()
+    {
+        _found = [];
+        var node = StartDiscovering();
+        Assert.InRange(await Time.UntilAsync(() => node.IsReady), TimeSpan.Zero, Seconds(1));
+
+        _found = [Gone];
+        await Time.AdvanceAsync(LongWait);
+
+        Assert.Null(node.WhyNotReady);
+    }
+
+    [Fact]
+    public async Task With_fixed_seeds_the_first_node_waits_for_a_second_but_not_for_all()
+    {
+        var first = StartWithSeeds(Gone);
+        await AssertWaitsForAsync(Gone, first);
+
+        await AssertBecomeReadyAsync(first, StartWithSeeds(first.Self.Address, Gone));
+    }
+
+    [Fact]
+    public async Task A_waiting_node_rejects_clients_and_leases_so_that_they_try_another_node()
+    {
+        var starting = HubApp.StartInMemoryAsync(waitsUntilReady: false, add: services => services.Configure<PresenceTrackerOptions>(
+                options =>
+                {
+                    (options.SystemClock, options.Hocon) = (Time, VirtualAkka.Hocon + InMemoryTransport.Hocon);
+                    (options.WaitForPeers, options.DiscoveryCallback) = (true, LookUpAsync);
+                }
+            ));
+        var app = DisposeAfterTest(await starting);
+        await AssertWaitsForAsync("DiscoveryCallback", app.Tracker);
+
+        using var connection = await app.Http.PostAsync("/hubs/presence/negotiate?negotiateVersion=1", content: null);
+        using var lease = await app.Http.PutAsync(WebServer.PathOf(Room, "ann", "?lease=1m"), content: null);
+        Assert.All([connection, lease], response => Assert.Equal(HttpStatusCode.ServiceUnavailable, response.StatusCode));
+
+        _found = [];
+        await AssertBecomeReadyAsync(app.Tracker);
+        Assert.True((await WatchAsync(app)).Shows("watcher"));
+    }
+
+    private async Task AssertWaitsForAsync(string cause, params Tracker[] nodes)
+    {
+        await Time.AdvanceAsync(LongWait);
+        Assert.All(nodes, node => Assert.Matches($"waiting for peers.*{cause}.*--wait-for-peers", node.WhyNotReady ?? "ready"));
+    }
+
+    private async Task AssertBecomeReadyAsync(params Tracker[] nodes) =>
+        Assert.InRange(await Time.UntilAsync(() => nodes.All(node => node.IsReady)), TimeSpan.Zero, Seconds(15));
+
+    private async Task<Tracker> StartWithBanAsync()
+    {
+        var node = StartWithSeeds();
+        await Time.RunAsync(node.Ready);
+        await Time.RunAsync(node.BanAsync("troll", TimeSpan.FromHours(1), reason: "spam"));
+        return node;
+    }
+
+    private Tracker StartWithSeeds(params string[] seeds) =>
+        StartNode(options => Array.ForEach(seeds, options.Seeds.Add), "presence.wait-for-peers = on").Tracker;
+
+    private Tracker[] StartSeveral(int count) => [.. Enumerable.Range(0, count).Select(_ => StartDiscovering())];
+
+    private Tracker StartDiscovering(Action<PresenceTrackerOptions>? configure = null)
+    {
+        return StartNode(Configure, configure is null ? "" : "akka.loglevel = WARNING").Tracker;
+
+        void Configure(PresenceTrackerOptions options)
+        {
+            (options.WaitForPeers, options.DiscoveryCallback) = (true, LookUpAsync);
+            configure?.Invoke(options);
+        }
+    }
+
+    private Task<IEnumerable<string>> LookUpAsync(string self, CancellationToken _) =>
+        Task.FromResult(_found?.Append(self) ?? throw new IOException("Wrong password."));
+}
