@@ -31,7 +31,8 @@ internal static class ElementPages
     {
         const string Read = """
             [...document.querySelectorAll("presence-avatars")]
-              .map(element => [...element.shadowRoot?.querySelectorAll("[role=img]") ?? []].map(avatar => avatar.ariaLabel).join(", "))
+              .map(element => [...element.shadowRoot?.querySelectorAll("[role=img], [role=button]") ?? []])
+              .map(avatars => avatars.map(avatar => avatar.ariaLabel).join(", "))
               .join(" | ")
             """;
         var expected = string.Join(" | ", labels);

@@ -82,7 +82,7 @@ public sealed class JavaScriptClientTests
         using var program = await JavaScriptProgram.WithPackageAsync("consumer.ts");
 
         Assert.Equal(
-            ["LICENSE", "README.md", "dist", "package.json"],
+            ["LICENSE", "README.md", "custom-elements.json", "dist", "package.json", "vscode.html-custom-data.json"],
             Directory.EnumerateFileSystemEntries(program.Package).Select(Path.GetFileName).Order(StringComparer.Ordinal)
         );
         await program.CompileAsync();

@@ -46,6 +46,17 @@ public sealed class BrowserRecipeTests(Chromium chromium) : IClassFixture<Chromi
         Object.assign(window, { setTopic, unmount: () => root.unmount() });
         """;
 
+    private const string HydratedReactMain = """
+        import { createElement } from "react";
+        import { hydrateRoot } from "react-dom/client";
+        import { renderToString } from "react-dom/server";
+        import { Viewers } from "./Viewers.jsx";
+        const container = document.querySelector("app-viewers");
+        const viewers = createElement(Viewers, { topic: "lobby", activity: "editing" });
+        container.innerHTML = renderToString(viewers);
+        window.hydrate = () => void hydrateRoot(container, viewers);
+        """;
+
     // A file name for each code block of a guide.
     private static readonly string[] VueFiles = ["presence.ts", "Room.vue", "Viewers.vue"];
     private static readonly string[] AngularFiles = ["presence.ts", "room.ts", "viewers.ts"];
@@ -70,6 +81,25 @@ public sealed class BrowserRecipeTests(Chromium chromium) : IClassFixture<Chromi
     {
         await JavaScriptClient.BuiltAsync();
         await AvatarsFollowTopicAsync(guide: null, ReactMain, []);
+    }
+
+    [BrowserAndNpmFact]
+    public async Task The_React_component_keeps_its_meta_and_its_listener_through_hydration()
+    {
+        await JavaScriptClient.BuiltAsync();
+        _folder.Write("Viewers.jsx", Example.InGuide("react.md").Single(example => example.Text.Contains("<presence-avatars")).Text);
+        await using var server = await ServeAsync(guide: null, HydratedReactMain, []);
+        await using var browser = new RemoteBrowser(chromium);
+        var page = await OpenAsync(browser, server, "ann");
+        await page.ShowsAvatarsAsync("ann is editing");
+
+        await page.EvaluateAsync("hydrate()");
+        await Assertions.Expect(page.Locator("p")).ToContainTextAsync("1 here");
+        await server.Tracker.TrackAsync("lobby", "bob", Owner.Connection("bob"));
+
+        await Assertions.Expect(page.Locator("p")).ToContainTextAsync("2 here");
+        await page.ShowsAvatarsAsync("ann is editing, bob");
+        Assert.Empty(_errors);
     }
 
     public void Dispose() => _folder.Dispose();

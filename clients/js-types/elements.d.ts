@@ -26,6 +26,7 @@ type TopicProps = CommonProps & {
     topic: string;
     join?: boolean | undefined;
     meta?: object | string | undefined;
+    "idle-after"?: number | string | undefined;
 };
 declare module "react" {
     interface HTMLAttributes<T> {
@@ -40,7 +41,7 @@ declare module "react" {
                 "exclude-self"?: boolean;
             };
             "presence-cursors": PresenceElementProps<PresenceCursorsElement> & TopicProps;
-            "presence-status": PresenceElementProps<PresenceStatusElement> & CommonProps & {
+            "presence-status": PresenceElementProps<PresenceStatusElement> & Partial<TopicProps> & {
                 user: string;
                 viewer?: string;
             };

@@ -1,10 +1,11 @@
-// Writes the files that are committed for web pages and for installs from Git: the bundles and the type declarations. Run tsc first.
+// Writes the files that are committed for web pages and for installs from Git: bundles, types and data for editors. Run tsc first.
 // node bundle.js [REPOSITORY_ROOT]
 
 import { cp, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join, posix, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { createEditorData } from "./editor-data.js";
 
 const here = dirname(fileURLToPath(import.meta.url));
 const root = process.argv[2] ?? join(here, "../..");
@@ -89,3 +90,5 @@ await writeFile(join(scripts, "elements-npm.js"), elements.text);
 await writeFile(join(scripts, "elements.js"), (await bundleElementsForPages()).text);
 await copyTypes("index", "react", "elements");
 await cp(join(here, "node_modules/@microsoft/signalr/dist/browser/signalr.min.js"), join(wwwroot, "signalr.min.js"));
+await mkdir(join(root, "clients/js"), { recursive: true });
+await Promise.all(Object.entries(createEditorData()).map(([name, text]) => writeFile(join(root, "clients/js", name), text)));

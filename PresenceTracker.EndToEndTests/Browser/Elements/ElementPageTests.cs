@@ -1,5 +1,4 @@
 using Microsoft.Playwright;
-using PresenceTracker.EndToEndTests.Clients;
 using PresenceTracker.Tests.Docs;
 using PresenceTracker.Tests.Host;
 
@@ -18,7 +17,6 @@ public sealed class ElementPageTests(Chromium chromium) : ElementTest(chromium)
     public async Task All_elements_work_under_a_strict_policy_and_pass_axe()
     {
         const string Policy = "default-src 'self'; style-src 'none'; require-trusted-types-for 'script'";
-        await ThirdPartyClients.InstalledAsync();
         var (ann, _) = await OpenWithBusyUserAsync(
             "<h1>Ticket</h1>",
             $"""<meta http-equiv="Content-Security-Policy" content="{Policy}">"""
@@ -26,14 +24,12 @@ public sealed class ElementPageTests(Chromium chromium) : ElementTest(chromium)
         await Assertions.Expect(ann.Locator("[part=face]").First).ToHaveCSSAsync("width", "32px");
         Assert.Empty(Logged);
 
-        await ann.EvaluateAsync(Repository.Read(ThirdPartyClients.Folder, "node_modules", "axe-core", "axe.min.js"));
-
-        Assert.Equal("[]", await ann.EvaluateAsync<string>("axe.run().then(result => JSON.stringify(result.violations))"));
+        await PassesAxeAsync(ann);
         await Screenshots.TakeAsync(ann, "elements");
     }
 
     [BrowserFact]
-    public async Task While_disconnected_no_element_shows_a_user_and_none_shows_a_stale_one_afterwards()
+    public async Task During_an_outage_no_element_shows_a_user_and_none_shows_a_stale_one_afterwards()
     {
         var (ann, bob) = await OpenWithBusyUserAsync(Examples[2], $"<style>{Examples[3]}</style>");
         await Assertions.Expect(ann.Locator("#names")).ToHaveTextAsync("ann, bob");
@@ -78,7 +74,12 @@ public sealed class ElementPageTests(Chromium chromium) : ElementTest(chromium)
             (Avatars, "topic=room max=many", "invalid", "Expected an integer from 1 to 100."),
             (Avatars, "topic=room join=no", "invalid", "Invalid attribute join=\"no\""),
             (Avatars, "topic=room join meta={name:1}", "invalid", "Expected a JSON object"),
-            (Status, "user=bob topic=room", "invalid", "does not support the attribute topic"),
+            (Status, "user=bob max=3", "invalid", "does not support the attribute max"),
+            (Status, "user=bob join", "invalid", "Missing attribute topic on <presence-status>."),
+            (Status, "user=bob topic=secret", "rejected", "Members only."),
+            (Status, "user=secret topic=room", "active", ""),
+            (Avatars, "topic=room join idle-after=5m", "invalid", "Expected whole seconds from 1 to 86400."),
+            (Avatars, "topic=room idle-after=300", "active", ""),
             (Avatars, "topic=room join=False max=' 3 '", "active", ""),
             (Status, "user=bob", "active", ""),
             (Typing, "topic=room for=nothing", "active", ""),
@@ -90,6 +91,7 @@ public sealed class ElementPageTests(Chromium chromium) : ElementTest(chromium)
             await page.HasStateAsync($"main > :nth-child({index + 1})", state, error);
         await Task.WhenAll(cases.Where(each => each.State == "invalid").Select(each => LogsAsync(each.Error)));
         await LogsAsync("Invalid attribute for=\"nothing\"");
+        await LogsAsync("has no effect without join");
         Assert.False(Tracker.IsOnline("ann"));
     }
 

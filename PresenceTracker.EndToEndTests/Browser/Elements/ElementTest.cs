@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Playwright;
+using PresenceTracker.EndToEndTests.Clients;
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Access;
 
@@ -32,15 +33,23 @@ public abstract class ElementTest(Chromium chromium) : IClassFixture<Chromium>, 
     /// <summary>The server answers a client's message when this has completed.</summary>
     private protected Task MessagesReleased { get; set; } = Task.CompletedTask;
 
+    /// <summary>A hub filter rejects the other views.</summary>
+    private protected Func<JsonElement, bool> AllowsView { get; set; } = _ => true;
+
+    /// <summary>The requests that a proxy would block.</summary>
+    private protected Func<HttpRequest, bool> IsBlocked { get; set; } = _ => false;
+
     public async Task InitializeAsync() =>
         _server = await HubApp.StartAsync(
             "presence.leave-grace = 1 h",
             authorizer: new Rules(this),
-            add: services => services.Configure<HubOptions>(hub => hub.AddFilter(new LookupFilter())),
+            add: services => services.Configure<HubOptions>(hub => hub.AddFilter(new Filter(this))),
             map: app =>
             {
                 ElementPages.ServeScripts(app);
                 ElementPages.AuthenticateByCookie(app);
+                app.Use((context, next) => IsBlocked(context.Request) ? Results.BadRequest().ExecuteAsync(context) : next(context));
+                app.MapPost("/sign-out", context => context.SignOutOfPresenceAsync());
                 app.MapGet("/pages/{id}", (string id) => Results.Content(_pages[id], "text/html; charset=utf-8"));
                 app.MapGet("/picture.svg", () =>
                     Results.Content(Repository.Read("PresenceTracker.Host", "wwwroot", "favicon.svg"), "image/svg+xml")
@@ -77,15 +86,33 @@ public abstract class ElementTest(Chromium chromium) : IClassFixture<Chromium>, 
     private protected async Task TrackAsync(string key, object? meta = null, string topic = Room) =>
         await Tracker.TrackAsync(topic, key, Owner.Connection($"{Guid.NewGuid()}"), meta ?? new { });
 
+    /// <summary>Tracks the keys u000000, u000001 and so on, named "User 0", "User 1" and so on.</summary>
+    private protected async Task TrackUsersAsync(int count, string topic = Room)
+    {
+        foreach (var indexes in Enumerable.Range(0, count).Chunk(1000))
+            await Task.WhenAll(indexes.Select(index => TrackAsync($"u{index:D6}", new { name = $"User {index}" }, topic)));
+    }
+
+    private protected static async Task PassesAxeAsync(IPage page)
+    {
+        await ThirdPartyClients.InstalledAsync();
+        await page.EvaluateAsync(Repository.Read(ThirdPartyClients.Folder, "node_modules", "axe-core", "axe.min.js"));
+        Assert.Equal("[]", await page.EvaluateAsync<string>("axe.run().then(result => JSON.stringify(result.violations))"));
+    }
+
     private protected Task LogsAsync(string text) =>
         Expect.UntilAsync(() => Logged.Any(line => line.Contains(text, StringComparison.Ordinal)), $"the console to show '{text}'");
 
-    private sealed class LookupFilter : IHubFilter
+    private sealed class Filter(ElementTest test) : IHubFilter
     {
         public ValueTask<object?> InvokeMethodAsync(HubInvocationContext call, Func<HubInvocationContext, ValueTask<object?>> next) =>
-            call is { HubMethodName: "GetPresenceUserId", Context.UserIdentifier: "filtered" }
-                ? throw new HubException("Unknown method.")
-                : next(call);
+            call switch
+            {
+                { HubMethodName: "GetPresenceUserId", Context.UserIdentifier: "filtered" } => throw new HubException("Unknown method."),
+                { HubMethodName: "WatchPresenceView", HubMethodArguments: [_, JsonElement query] } when !test.AllowsView(query) =>
+                    throw new HubException("Only the first users."),
+                _ => next(call),
+            };
     }
 
     private sealed class Rules(ElementTest test) : StandardPresenceAuthorizer

@@ -19,6 +19,7 @@ await build({
   entryPoints: ["main.js"],
   outfile: "page.js",
   bundle: true,
+  jsx: "automatic",
   nodePaths: [pathOf("node_modules"), pathOf("../../../clients/js/node_modules")],
   alias: { "presence-tracker-client": `${bundles}/index.js`, "presence-tracker-client/elements": `${bundles}/elements-npm.js` },
   define: { __VUE_OPTIONS_API__: "false", __VUE_PROD_DEVTOOLS__: "false", __VUE_PROD_HYDRATION_MISMATCH_DETAILS__: "false" },

@@ -20,10 +20,10 @@ function readFlag(element, name) {
   }
   return isSet(element, name);
 }
-function readInteger(element, name, max) {
+function readInteger(element, name, max, kind = "an integer") {
   const text = element.getAttribute(name)?.trim();
   if (text && !(/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max)) {
-    throw invalidAttribute(element, name, `an integer from 1 to ${max}`);
+    throw invalidAttribute(element, name, `${kind} from 1 to ${max}`);
   }
   return text ? Number(text) : void 0;
 }
@@ -48,9 +48,22 @@ function styleSheetOf(css) {
 }
 function createPart(name, attributes = {}, ...children) {
   const part = document.createElement("span");
-  Object.entries({ part: name, class: name, ...attributes }).forEach(([attribute, value]) => part.setAttribute(attribute, value));
+  setAttributes(part, { part: name, class: name, ...attributes });
   part.append(...children);
   return part;
+}
+function setAttributes(element, attributes) {
+  for (const [name, value] of Object.entries(attributes)) {
+    if (value === void 0) {
+      element.removeAttribute(name);
+    } else {
+      element.setAttribute(name, value);
+    }
+  }
+}
+function consume(event) {
+  event.preventDefault();
+  event.stopPropagation();
 }
 function setText(node, text) {
   if (node.textContent !== text) {
@@ -65,6 +78,7 @@ function setChildren(parent, children) {
 // src/elements/language.ts
 var RIGHT_TO_LEFT = /[\p{sc=Arabic}\p{sc=Hebrew}\p{sc=Syriac}\p{sc=Thaana}\p{sc=Nko}\p{sc=Adlam}]/u;
 var ALPHABETIC = /^[\d\p{Cased}\p{sc=Arabic}\p{sc=Hebrew}]/u;
+var CHARACTER = /^(\p{RI}{2}|.)(\p{M}|\p{EMod}|\u200d.)*/su;
 var UNITS = [["year", 31536e3], ["month", 2628e3], ["day", 86400], ["hour", 3600], ["minute", 60]];
 function localeOf(element) {
   const tag = element.closest("[lang]")?.getAttribute("lang");
@@ -90,14 +104,29 @@ function initialsOf(name, locale) {
   const [first = "", last = ""] = [words[0], words.slice(1).at(-1)].map((word) => word && firstCharacterOf(word.toLocaleUpperCase(locale)));
   return ALPHABETIC.test(first) && ALPHABETIC.test(last) ? `${first}${RIGHT_TO_LEFT.test(first) ? "\u200C" : ""}${last}` : first;
 }
-var firstCharacterOf = (word) => new Intl.Segmenter().segment(word).containing(0).segment;
+var firstCharacterOf = (word) => Intl.Segmenter ? new Intl.Segmenter().segment(word).containing(0).segment : CHARACTER.exec(word)[0];
 
 // src/elements/page.ts
 import { coalesce as coalesce2 } from "./index.js";
 import { Log as Log2 } from "./index.js";
 
 // src/elements/connector.ts
+import { loadSignalR } from "./index.js";
+
+// src/elements/own-client.ts
+import { withConnectTimeout } from "./index.js";
 import { PresenceClient } from "./index.js";
+var ADVICE = "To use another transport where WebSockets are blocked, call configure({ negotiate: true }).";
+function createWebSocketClient(url, getToken) {
+  const warn = (text) => console.warn(client.status === "connecting" && text.includes("WebSocket") ? `${text} ${ADVICE}` : text);
+  const client = new PresenceClient(url, getToken, { logger: { debug() {
+  }, warn, error: (error) => console.error(error) } });
+  return client;
+}
+function createNegotiatingClient(signalR, url, getToken) {
+  const options = withConnectTimeout(getToken && { accessTokenFactory: getToken });
+  return new PresenceClient(new signalR.HubConnectionBuilder().withUrl(url, options).configureLogging(signalR.LogLevel.None).build());
+}
 
 // src/elements/shared-connection.ts
 import { ConnectionLostError as ConnectionLostError2 } from "./index.js";
@@ -528,6 +557,10 @@ var SharedConnection = class {
   client;
   store;
   observer;
+  /** The avatars that have more users than they show, oldest first. See `Reader.withNextUsers`. */
+  overflowing = /* @__PURE__ */ new Set();
+  /** Whether a view has exceeded a limit of the server. Optional views then give way. */
+  hasReachedLimit = false;
   #closeStore;
   #requests = /* @__PURE__ */ new Map();
   #ownUserId;
@@ -606,15 +639,17 @@ var Connector = class {
   #settings;
   #user;
   #pendingRenewals = 0;
+  #signalR;
   constructor(observer) {
     this.#observer = observer;
   }
-  /** Returns undefined while the application's client is reconnecting as the new user. */
+  /** Returns undefined while the application's client is reconnecting as the new user, or SignalR is loading. */
   connect(settings, defaultUrl, user) {
-    const { client, url, getToken } = settings;
+    const { client, url, getToken, negotiate } = settings;
     const [previous, isOtherUser] = [this.#settings, user !== this.#user];
     [this.#settings, this.#user] = [settings, user];
-    if (isOtherUser || client !== previous?.client || url !== previous?.url || !getToken !== !previous?.getToken) {
+    const isOtherHub = client !== previous?.client || url !== previous?.url || !negotiate !== !previous?.negotiate;
+    if (isOtherUser || isOtherHub || !getToken !== !previous?.getToken) {
       this.release();
     } else if (getToken !== previous?.getToken) {
       this.current?.store.tokenCallbackChanged();
@@ -625,9 +660,15 @@ var Connector = class {
       if (isOtherUser && client === previous?.client) {
         void this.#renew(this.current);
       }
-    } else {
-      const getLatestToken = getToken && (() => this.#settings?.getToken?.());
-      this.current ??= new SharedConnection(new PresenceClient(url ?? defaultUrl, getLatestToken), this.#observer);
+    } else if (negotiate && !this.#signalR) {
+      void loadSignalR().then((signalR) => {
+        this.#signalR = signalR;
+        this.#observer.changed();
+      });
+    } else if (!this.current) {
+      const target = [url ?? defaultUrl, getToken && (() => this.#settings?.getToken?.())];
+      const own = negotiate ? createNegotiatingClient(this.#signalR, ...target) : createWebSocketClient(...target);
+      this.current = new SharedConnection(own, this.#observer);
     }
     return client && this.#pendingRenewals > 0 ? void 0 : this.current;
   }
@@ -649,15 +690,93 @@ var Connector = class {
   }
 };
 
+// src/store/idle.ts
+import { TIMER_MAX_MS } from "./index.js";
+var INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel"];
+function watchIdle(timeoutMs, report, hiddenMs) {
+  if (typeof addEventListener !== "function") {
+    return () => {
+    };
+  }
+  let lastInputAt = Date.now();
+  let hiddenDeadline = Infinity;
+  let timer;
+  const check2 = () => {
+    const remainingMs = Math.min(lastInputAt + timeoutMs, hiddenDeadline) - Date.now();
+    clearTimeout(timer);
+    timer = remainingMs > 0 ? setTimeout(check2, Math.min(remainingMs, TIMER_MAX_MS)) : void 0;
+    report(timer === void 0);
+  };
+  const onInput = () => {
+    lastInputAt = Date.now();
+    timer ??= setTimeout(check2);
+  };
+  const listening = new AbortController();
+  INPUT_EVENTS.forEach((event) => addEventListener(event, onInput, { capture: true, passive: true, signal: listening.signal }));
+  addEventListener("focus", onInput, { signal: listening.signal });
+  if (hiddenMs !== void 0) {
+    const onVisibilityChange = () => {
+      const isHidden = document.visibilityState === "hidden";
+      hiddenDeadline = isHidden ? Date.now() + hiddenMs : Infinity;
+      lastInputAt = isHidden ? lastInputAt : Date.now();
+      check2();
+    };
+    document.addEventListener("visibilitychange", onVisibilityChange, { signal: listening.signal });
+    onVisibilityChange();
+  } else {
+    check2();
+  }
+  return () => {
+    listening.abort();
+    clearTimeout(timer);
+  };
+}
+
+// src/elements/idle-watchers.ts
+var HIDDEN_MS = 1e4;
+var IdleWatchers = class {
+  #changed;
+  #stops = /* @__PURE__ */ new Map();
+  #isIdle = /* @__PURE__ */ new Map();
+  constructor(changed) {
+    this.#changed = changed;
+  }
+  /** The first call for a time starts watching. */
+  isIdleAfter(seconds) {
+    const report = (isIdle) => {
+      this.#isIdle.set(seconds, isIdle);
+      this.#changed();
+    };
+    if (!this.#stops.has(seconds)) {
+      this.#stops.set(seconds, watchIdle(seconds * 1e3, report, HIDDEN_MS));
+    }
+    return this.#isIdle.get(seconds);
+  }
+  keepOnly(used) {
+    for (const [seconds, stop] of this.#stops) {
+      if (!used.includes(seconds)) {
+        stop();
+        this.#stops.delete(seconds);
+        this.#isIdle.delete(seconds);
+      }
+    }
+  }
+};
+
 // src/elements/reader.ts
 import { RefusedError } from "./index.js";
-var Reader = class {
-  requestIds = /* @__PURE__ */ new Set();
+import { policyOf as policyOf2 } from "./index.js";
+var PREVIEW_MAX = 10;
+var NEXT_USERS = 20;
+var NEXT_PAGES_MAX = 10;
+var Reader = class Reader {
+  requestIds;
   isLoading = false;
   error;
   #connection;
   #user;
-  constructor(connection, user) {
+  constructor(connection, user, requestIds = /* @__PURE__ */ new Set()) {
+    this.requestIds = requestIds;
     this.#connection = connection;
     this.#user = user;
   }
@@ -696,6 +815,39 @@ var Reader = class {
     this.#record(request, isLoaded && view?.status !== "pending", !isLoaded ? view?.error : summary ? void 0 : denied());
     return { users: summary?.users ?? [], count: summary?.keys ?? 0 };
   }
+  /** Appends the users who follow, once they have arrived. Returns undefined if the server does not allow them. */
+  withNextUsers(topic, first) {
+    const { overflowing, hasReachedLimit } = this.#connection;
+    const id = `${first.length} ${topic}`;
+    this.#request(["overflowing", id], () => {
+      overflowing.add(id);
+      return () => overflowing.delete(id);
+    });
+    return this.ifAllowed(["next", id], (next) => {
+      const hasOwnView = [...overflowing].indexOf(id) < NEXT_PAGES_MAX;
+      if (hasReachedLimit || !hasOwnView && first.length >= PREVIEW_MAX) {
+        return first;
+      }
+      const users = hasOwnView ? next.#pageAfter(topic, first.length) : next.preview(topic, PREVIEW_MAX).users;
+      return next.isLoading ? first : [...first, ...users.filter((user) => !first.some(({ key }) => key === user.key))];
+    });
+  }
+  /** The rows of the open list. Neither their delay nor their error changes the element's state. */
+  range(topic, range, listId) {
+    return this.#view({ kind: "page", topic, range, hookId: `list ${listId}` })[1];
+  }
+  /** Reads data that the element can do without. Once the server has denied it, returns undefined until the next connection. */
+  ifAllowed(identity, read) {
+    const { session } = this.#connection.client.reconciler;
+    const access = this.keep(identity, () => ({}));
+    const reader = new Reader(this.#connection, this.#user, this.requestIds);
+    const result = session && session === access.deniedOn ? void 0 : read(reader);
+    if (session && reader.error && reader.error.code !== "LimitExceeded" && policyOf2(reader.error) !== "temporary") {
+      access.deniedOn = session;
+      this.#connection.observer.changed();
+    }
+    return result;
+  }
   /** Returns null if the user is not listed, and undefined until that is known. The element does not wait for it. */
   find(topic, key) {
     const [, view] = this.#view({ kind: "keys", topic, names: [key] });
@@ -712,6 +864,14 @@ var Reader = class {
     const isWaiting = !this.#isAnswered(key) || request.isCurrent && reconciler.isRestoring;
     this.#record(request, isServed && friends.subscription.hasState, isServed || isWaiting ? void 0 : friends.error);
     return { isOnline: store.isOnline(key), lastSeen: store.lastSeen?.get(key) };
+  }
+  #pageAfter(topic, offset) {
+    const [request, view] = this.#view({ kind: "page", topic, range: { offset, limit: NEXT_USERS }, hookId: `after ${offset}` });
+    this.#record(request, view?.status === "active", view?.error);
+    if (view) {
+      request.kept ??= view.addListener("status", this.#connection.observer.changed);
+    }
+    return view?.users ?? [];
   }
   #lookUpOwnKey(name, listed) {
     const topic = this.#connection.client.topics.getOrAdd(name);
@@ -742,8 +902,13 @@ var Reader = class {
     return users;
   }
   #view(wanted) {
-    const { store } = this.#connection;
-    return [this.#request(wanted, () => store.addView(wanted)), store.views.get(wanted)];
+    const { store, observer, hasReachedLimit } = this.#connection;
+    const view = store.views.get(wanted);
+    if (view?.error?.code === "LimitExceeded" && !hasReachedLimit) {
+      this.#connection.hasReachedLimit = true;
+      observer.changed();
+    }
+    return [this.#request(wanted, () => store.addView(wanted)), view];
   }
   #request(identity, add, version) {
     const id = JSON.stringify(identity);
@@ -764,29 +929,37 @@ import { requireArray } from "./index.js";
 var ENGLISH = {
   avatars: "Users here",
   activity: (name, activities) => `${name} is ${activities}`,
+  withStatus: (label, status) => `${label} (${status})`,
   more: (number) => `+${number}`,
   moreLabel: (number) => `${number} more`,
+  moreActivity: (label, activities) => `${label}: ${activities}`,
+  listFailed: "Could not load more users",
   online: "Online",
+  away: "Away",
+  busy: "Busy",
   offline: "Offline",
   lastSeen: (ago) => `Last seen ${ago}`,
   justSeen: "Last seen just now",
   typing: (names, count) => `${names} ${count === 1 ? "is" : "are"} typing`,
   manyTyping: "Several people are typing"
 };
-function toSettings({ url, getToken, client, imageOrigins = [], strings = {}, ...others }) {
-  const unknown = describeUnknown(others, "url, getToken, client, imageOrigins or strings");
+function toSettings({ url, getToken, negotiate, client, imageOrigins = [], strings = {}, ...others }) {
+  const unknown = describeUnknown(others, "url, getToken, negotiate, client, imageOrigins or strings");
   check(!unknown, unknown);
   check(url === void 0 || url instanceof URL || typeof url === "string" && url, `Invalid url '${url}'. Expected the hub's URL.`);
   check(!getToken || typeof getToken === "function", `Invalid getToken (${typeof getToken}). Expected a function that returns the token.`);
   check(!client || client.reconciler, "Invalid client. Expected a PresenceClient.");
   check(!client || !(url || getToken), "The client option cannot be combined with url or getToken. Pass them to your PresenceClient.");
+  check(typeof (negotiate ?? false) === "boolean", `Invalid negotiate (${typeof negotiate}). Expected true or false.`);
+  check(!client || !negotiate, "The client option cannot be combined with negotiate. Pass a HubConnection to your PresenceClient.");
   requireArray("imageOrigins", imageOrigins);
   for (const [name, value] of Object.entries(strings)) {
     const expected = typeof ENGLISH[name];
     check(expected !== "undefined", `Unknown string "${name}". Expected one of: ${Object.keys(ENGLISH).join(", ")}.`);
     check(typeof value === expected, `Invalid strings.${name} (${typeof value}). Expected a ${expected}.`);
   }
-  return { url: url?.toString(), getToken, client, imageOrigins: imageOrigins.map(toOrigin), strings: { ...ENGLISH, ...strings } };
+  const connection = { url: url?.toString(), getToken, negotiate, client };
+  return { ...connection, imageOrigins: imageOrigins.map(toOrigin), strings: { ...ENGLISH, ...strings } };
 }
 function toOrigin(text) {
   const expectation = 'Expected a scheme and a host, such as https://cdn.example.com, or "*".';
@@ -840,6 +1013,7 @@ var Page = class {
   scheduleUpdate = coalesce2(() => this.#update());
   #updateAfterTimers = coalesce2(this.scheduleUpdate, (run) => setTimeout(run));
   #viewport = new Viewport(this.scheduleUpdate);
+  #idle = new IdleWatchers(this.scheduleUpdate);
   #connector = new Connector({
     changed: this.scheduleUpdate,
     received: (topic, message) => this.#participants.forEach((each) => each.membership?.topic === topic && each.receive(message))
@@ -885,12 +1059,15 @@ var Page = class {
     } else if (this.#departed.size === 0) {
       this.#connector.release();
     }
+    if (this.#departed.size === 0) {
+      this.#idle.keepOnly(Array.from(this.#participants.values(), ({ membership }) => membership?.idleAfterSeconds));
+    }
     const readers = [...this.#readers.values(), ...this.#departed];
     this.#connector.current?.keepOnly(new Set(readers.flatMap((reader) => [...reader.requestIds])));
   }
   #updateElements() {
     const memberships = [...this.#participants.values()].flatMap(({ membership }) => membership ?? []);
-    const metas = mergeMetas(memberships);
+    const metas = mergeMetas(memberships, this.#idle);
     this.#chooseUser(this.#arrivals.splice(0));
     const connection = this.#connector.connect(this.settings, this.defaultUrl, this.#user);
     const error = connection?.error;
@@ -905,7 +1082,7 @@ var Page = class {
       if (membership?.join) {
         reader?.join(membership.topic, metas.get(membership.topic));
       }
-      this.log.guard(() => participant.update(reader, error));
+      this.log.guard(() => participant.update(reader, connection, error));
     }
   }
   #shouldLoad(element) {
@@ -924,23 +1101,61 @@ var Page = class {
     }
   }
 };
-function mergeMetas(memberships) {
+function mergeMetas(memberships, watchers) {
   const metas = /* @__PURE__ */ new Map();
   memberships.forEach(({ topic, join, meta }) => join && meta && metas.set(topic, { ...metas.get(topic), ...meta }));
+  for (const { topic, join, idleAfterSeconds } of memberships) {
+    if (join && idleAfterSeconds) {
+      const meta = metas.get(topic);
+      metas.set(topic, { ...meta, idle: watchers.isIdleAfter(idleAfterSeconds) || Boolean(meta?.idle) });
+    }
+  }
   return metas;
 }
 var page = globalThis[/* @__PURE__ */ Symbol.for("presence-tracker-client/elements")] ??= new Page();
 
 // src/elements/avatar.ts
+var STATUS_SHAPES = `
+  .away { box-shadow: inset calc(var(--mark) * -.3) calc(var(--mark) * -.2) var(--presence-away-color, #b7791f) }
+  .busy { background: linear-gradient(#fff 0 0) center / 64% 22% no-repeat var(--presence-busy-color, #dc2626) }`;
+var AVATAR_STYLES = `
+  .face {
+    display: flex; align-items: center; justify-content: center; width: var(--size); height: var(--size); overflow: hidden;
+    border-radius: inherit; background: var(--presence-user-color); color: #fff; forced-color-adjust: none;
+  }
+  img { width: 100%; height: 100%; object-fit: cover }
+  [part~=away] .face { background: color-mix(in srgb, var(--presence-user-color) 22%, #0000); color: inherit; forced-color-adjust: auto }
+  [part~=away] img { opacity: .45 }
+  .activity, .status {
+    position: absolute; inset-inline-start: 0; width: var(--mark); height: var(--mark); border: 1.5px solid #fff; border-radius: 50%;
+    forced-color-adjust: none;
+  }
+  .activity { --mark: calc(var(--size) * .34); bottom: -2%; background: var(--presence-activity-color, #f59e0b) }
+  .status { --mark: calc(var(--size) * .3); box-sizing: content-box; top: -4%; inset-inline-start: -2%; background: #fff }
+  ${STATUS_SHAPES}`;
+function describeActivity({ name, activities }, locale) {
+  const describe = ([shownName]) => page.settings.strings.activity(shownName, formatList(activities, locale));
+  return activities.length > 0 ? withNames([name], describe) : name;
+}
 var Avatar = class {
   #initials = createPart("initials");
   #face = createPart("face", {}, this.#initials);
   #badge = createPart("activity");
-  element = createPart("avatar", { role: "img", tabindex: "0" }, this.#face, this.#badge);
+  #status = createPart("status");
+  element;
   #url;
-  update({ name, avatar, activities, color }, locale) {
-    const describe = ([shownName]) => page.settings.strings.activity(shownName, formatList(activities, locale));
-    this.element.ariaLabel = activities.length > 0 ? withNames([name], describe) : name;
+  constructor(attributes) {
+    this.element = createPart("avatar", attributes, this.#face, this.#badge, this.#status);
+  }
+  update(user, locale) {
+    const { name, avatar, activities, color, status } = user;
+    const [{ strings }, label] = [page.settings, describeActivity(user, locale)];
+    setAttributes(this.element, {
+      "aria-label": status ? strings.withStatus(label, strings[status]) : label,
+      "part": status ? `avatar ${status}` : "avatar"
+    });
+    this.#status.className = `status ${status ?? ""}`;
+    this.#status.hidden = !status;
     this.element.style.setProperty("--presence-user-color", color);
     this.#badge.hidden = activities.length === 0;
     setText(this.#initials, initialsOf(name, locale));
@@ -956,6 +1171,90 @@ var Avatar = class {
       const show = () => url === this.#url && picture.complete && picture.naturalWidth > 0 && this.#face.replaceChildren(picture);
       picture.addEventListener("load", show);
       show();
+    }
+  }
+};
+
+// src/elements/more-button.ts
+var MoreButton = class {
+  #count = createPart("count");
+  #badge = createPart("activity");
+  element = createPart("more", {}, this.#count, this.#badge);
+  constructor(pressed) {
+    const press = (event) => {
+      if (this.element.matches("[role=button]")) {
+        consume(event);
+        pressed();
+      }
+    };
+    this.element.addEventListener("click", press);
+    this.element.addEventListener("keydown", (event) => ["Enter", " "].includes(event.key) && press(event));
+  }
+  /** @param active The counted users whose activity is shown. */
+  update(count, active, canOpen, locale) {
+    const [{ strings }, number] = [page.settings, count.toLocaleString(locale)];
+    const [label, activities] = [strings.moreLabel(number, count), active.map((user) => describeActivity(user, locale))];
+    this.#badge.hidden = active.length === 0;
+    setText(this.#count, strings.more(number, count));
+    setAttributes(this.element, {
+      "role": canOpen ? "button" : "img",
+      "aria-label": active.length > 0 ? strings.moreActivity(label, formatList(activities, locale)) : label,
+      "aria-haspopup": canOpen ? "dialog" : void 0,
+      "aria-expanded": canOpen ? this.element.getAttribute("aria-expanded") ?? "false" : void 0
+    });
+    return this;
+  }
+};
+
+// src/elements/overlay.ts
+var MARGIN_PX = 6;
+var OVERLAY_STYLES = `
+  .overlay { position: fixed; inset: 0 auto auto 0; z-index: 10000; max-width: min(20rem, 100vw - 2rem); margin: 0; line-height: 1.35 }`;
+var Overlay = class {
+  #element;
+  #side;
+  #anchor;
+  #whileShown;
+  constructor(element, preferredSide) {
+    this.#element = element;
+    this.#side = preferredSide;
+    element.classList.add("overlay");
+    element.hidden = true;
+    if (typeof element.togglePopover === "function") {
+      element.setAttribute("popover", "manual");
+    }
+  }
+  /** Returns the options for listeners on the window that `hide` should remove. */
+  showAt(anchor) {
+    this.#setAnchor(anchor);
+    const options = { capture: true, signal: (this.#whileShown = new AbortController()).signal };
+    addEventListener("scroll", this.place, options);
+    addEventListener("resize", this.place, options);
+    this.place();
+    return options;
+  }
+  hide() {
+    this.#setAnchor(void 0);
+  }
+  /** Measures its own origin too, because without popovers, a transformed ancestor moves that. */
+  place = () => {
+    if (!this.#anchor) {
+      return;
+    }
+    this.#element.style.translate = "";
+    const [own, anchor] = [this.#element.getBoundingClientRect(), this.#anchor.getBoundingClientRect()];
+    const centered = anchor.left + (anchor.width - own.width) / 2;
+    const x = Math.max(Math.min(centered, document.documentElement.clientWidth - own.width - MARGIN_PX), MARGIN_PX);
+    const [above, below] = [anchor.top - own.height - MARGIN_PX, anchor.bottom + MARGIN_PX];
+    const y = above >= 0 && (this.#side === "above" || below + own.height > innerHeight) ? above : below;
+    this.#element.style.translate = `${Math.round(x - own.left)}px ${Math.round(y - own.top)}px`;
+  };
+  #setAnchor(anchor) {
+    this.#anchor = anchor;
+    this.#whileShown?.abort();
+    this.#element.hidden = !anchor;
+    if (this.#element.isConnected) {
+      this.#element.togglePopover?.(anchor !== void 0);
     }
   }
 };
@@ -977,15 +1276,23 @@ var COLORS = [
 ];
 function toElementUser(user) {
   const { key, metas } = user;
-  const valuesOf = (field) => isText(user[field]) ? [user[field]] : metas.map((meta) => meta[field]).filter(isText);
+  const status = statusOf(user);
   return {
     key,
-    name: toLabel(valuesOf("name")[0] ?? "") || toLabel(key) || "?",
-    avatar: allowedUrlOf(valuesOf("avatar")[0]),
-    activities: [...new Set(valuesOf("activity").map(toLabel))].filter(isText).sort(),
+    name: toLabel(valuesOf(user, "name")[0] ?? "") || toLabel(key) || "?",
+    avatar: allowedUrlOf(valuesOf(user, "avatar")[0]),
+    activities: activitiesOf(user),
     color: colorOf(key),
-    metas
+    metas,
+    ...status && { status }
   };
+}
+var activitiesOf = (user) => [...new Set(valuesOf(user, "activity").map(toLabel))].filter(isText).sort();
+var valuesOf = (user, field) => isText(user[field]) ? [user[field]] : user.metas.map((meta) => meta[field]).filter(isText);
+function statusOf(user) {
+  const isBusy = user.doNotDisturb ?? user.metas.some((meta) => meta.doNotDisturb);
+  const isAway = user.idle ?? (user.metas.length > 0 && user.metas.every((meta) => meta.idle));
+  return isBusy ? "busy" : isAway ? "away" : void 0;
 }
 var isText = (value) => typeof value === "string" && value.trim() !== "";
 var toLabel = (text) => /^.{0,100}/u.exec(text.replace(/\p{Bidi_Control}/gu, "").replace(/\s+/g, " ").trim())[0];
@@ -993,11 +1300,19 @@ function colorOf(key) {
   const hash = Array.from(key).reduce((sum, character) => Math.imul(sum ^ character.codePointAt(0), 16777619), 2166136261);
   return COLORS[((hash ^ hash >>> 16) >>> 0) % COLORS.length];
 }
-function allowedUrlOf(text) {
-  if (text === void 0 || !URL.canParse(text, document.baseURI)) {
+function tryParseUrl(text) {
+  try {
+    return new URL(text, document.baseURI);
+  } catch {
     return void 0;
   }
-  const { href, origin, protocol } = new URL(text, document.baseURI);
+}
+function allowedUrlOf(text) {
+  const url = text && tryParseUrl(text);
+  if (!url) {
+    return void 0;
+  }
+  const { href, origin, protocol } = url;
   if (origin !== "null" && [location.origin, ...page.settings.imageOrigins].some((allowed) => allowed === origin || allowed === "*")) {
     return href;
   }
@@ -1006,20 +1321,59 @@ function allowedUrlOf(text) {
   return void 0;
 }
 
+// src/elements/roving-focus.ts
+var RovingFocus = class {
+  #group;
+  constructor(group) {
+    this.#group = group;
+    group.addEventListener("focusin", () => this.#setTabStop());
+    group.addEventListener("keydown", (event) => this.#move(event));
+  }
+  /** Runs a change of the children. The focus stays in the group if its child is moved or removed. */
+  update(change) {
+    const focused = this.#focused;
+    change();
+    const stop = this.#setTabStop();
+    if (focused && !this.#focused) {
+      (focused.isConnected ? focused : stop)?.focus({ preventScroll: true });
+    }
+  }
+  get #items() {
+    return Array.from(this.#group.children);
+  }
+  get #focused() {
+    return this.#items.find((item) => item === this.#group.getRootNode().activeElement);
+  }
+  /** Prefers a button, which users must find without knowing about the arrow keys. */
+  #setTabStop() {
+    const stop = this.#focused ?? this.#items.find((item) => item.matches("[role=button]")) ?? this.#items[0];
+    this.#items.forEach((item) => item.tabIndex = item === stop ? 0 : -1);
+    return stop;
+  }
+  #move(event) {
+    const items = this.#items;
+    const [index, right] = [items.indexOf(event.target), getComputedStyle(this.#group).direction === "rtl" ? -1 : 1];
+    const next = { ArrowLeft: index - right, ArrowRight: index + right, Home: 0, End: -1 }[event.key];
+    if (next !== void 0 && !event.altKey && !event.ctrlKey && !event.metaKey) {
+      event.preventDefault();
+      items.at(next % items.length).focus();
+    }
+  }
+};
+
 // src/elements/tooltip.ts
-var MARGIN_PX = 6;
 var TOOLTIP_STYLES = `
   .tooltip {
-    inset: 0 auto auto 0; width: max-content; max-width: min(20rem, 100vw - 2rem); margin: 0; padding: 4px 8px; overflow: hidden;
+    width: max-content; padding: 4px 8px; overflow: hidden;
     border: 1px solid #fff3; border-radius: 6px; background: #1f2430; color: #fff; box-shadow: 0 2px 8px #0004;
-    font-size: 13px; font-weight: 500; line-height: 1.35; white-space: normal; overflow-wrap: anywhere; unicode-bidi: plaintext;
+    font-size: 13px; font-weight: 500; white-space: normal; overflow-wrap: anywhere; unicode-bidi: plaintext;
   }`;
 var Tooltip = class {
-  element = createPart("tooltip", { popover: "manual", "aria-hidden": "true" });
+  element = createPart("tooltip", { "aria-hidden": "true" });
+  #overlay = new Overlay(this.element, "above");
   #target;
-  #whileShown;
   constructor(group) {
-    const show = ({ target }) => this.#showFor(target.closest("[role=img]") ?? void 0);
+    const show = ({ target }) => this.#showFor(target.closest("[tabindex]") ?? void 0);
     group.addEventListener("pointerover", show);
     group.addEventListener("focusin", show);
     group.addEventListener("pointerleave", () => this.#showFor(group.querySelector(":focus-visible") ?? void 0));
@@ -1028,39 +1382,62 @@ var Tooltip = class {
   /** Follows a target that has moved, changed or gone. */
   refresh = () => this.#target && this.#showFor(this.#target.isConnected ? this.#target : void 0);
   #showFor(target) {
-    this.#target = target;
-    this.#whileShown?.abort();
-    if (this.element.isConnected) {
-      this.element.togglePopover(target !== void 0);
+    this.#target = target?.matches("[aria-expanded=true]") ? void 0 : target;
+    if (this.#target) {
+      setText(this.element, this.#target.getAttribute("aria-label") ?? "");
+      addEventListener("keydown", ({ key }) => key === "Escape" && this.#showFor(void 0), this.#overlay.showAt(this.#target));
+    } else {
+      this.#overlay.hide();
     }
-    if (target) {
-      const options = { capture: true, signal: (this.#whileShown = new AbortController()).signal };
-      addEventListener("keydown", ({ key }) => key === "Escape" && this.#showFor(void 0), options);
-      addEventListener("scroll", this.refresh, options);
-      setText(this.element, target.ariaLabel ?? "");
-      this.#placeAt(target.getBoundingClientRect());
-    }
-  }
-  #placeAt({ left, width, top, bottom }) {
-    const { offsetWidth, offsetHeight, style } = this.element;
-    const x = Math.min(left + (width - offsetWidth) / 2, document.documentElement.clientWidth - offsetWidth - MARGIN_PX);
-    const above = top - offsetHeight - MARGIN_PX;
-    style.translate = `${Math.round(Math.max(x, MARGIN_PX))}px ${Math.round(above < 0 ? bottom + MARGIN_PX : above)}px`;
   }
 };
 
 // src/elements/presence-element.ts
 import { coalesce as coalesce3 } from "./index.js";
+
+// src/elements/drawing-hold.ts
+var HOLD_MS = 3e3;
+var DrawingHold = class {
+  #expired;
+  #drawn;
+  #timer;
+  constructor(expired) {
+    this.#expired = expired;
+  }
+  /**
+   * Records the element's state, and returns whether the previous drawing stays.
+   * @param connection Changes with the page's user.
+   * @param subject Changes with the topic or the user that the element shows.
+   */
+  update(state, connection, subject) {
+    const isReconnecting = state === "disconnected" || state === "loading" && this.#timer !== void 0;
+    const isSame = subject === this.#drawn?.subject && connection === this.#drawn.connection;
+    if (isReconnecting && isSame && connection?.client.status !== "stopped") {
+      this.#timer ??= setTimeout(() => {
+        this.#drawn = void 0;
+        this.#expired();
+      }, HOLD_MS);
+      return true;
+    }
+    clearTimeout(this.#timer);
+    this.#timer = void 0;
+    this.#drawn = state === "active" && connection ? { connection, subject } : void 0;
+    return false;
+  }
+};
+
+// src/elements/presence-element.ts
 var LOADING2 = { state: "loading", error: void 0, users: [], count: 0 };
-var ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "max", "exclude-self", "for", "viewer"];
+var ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "idle-after", "max", "exclude-self", "for", "viewer"];
 var STYLES = ":host([hidden]) { display: none } * { box-sizing: border-box }";
 var Base = globalThis.HTMLElement ?? Object;
 var PresenceElement = class extends Base {
-  static observedAttributes = [...ALL_ATTRIBUTES, "lang"];
+  static observedAttributes = [...ALL_ATTRIBUTES, "lang", "hidden"];
   /** @internal */
   root = this.attachShadow({ mode: "open" });
   #states = CSS.supports("selector(:state(active))") ? this.attachInternals().states : void 0;
   #attributes;
+  #hold = new DrawingHold(page.scheduleUpdate);
   #shown = LOADING2;
   #shownJson = toJson(LOADING2);
   #renderedWith = {};
@@ -1136,7 +1513,7 @@ var PresenceElement = class extends Base {
     try {
       this.#rejectUnsupportedAttributes();
       const declared = this.readAttributes();
-      page.put(this, { ...declared, update: (reader, error) => this.#update(reader, error), receive: (message) => this.receive(message) });
+      page.put(this, { ...declared, update: this.#update.bind(this), receive: (message) => this.receive(message) });
     } catch (error) {
       page.remove(this);
       page.log.errorOnce(error);
@@ -1149,17 +1526,17 @@ var PresenceElement = class extends Base {
       throw new TypeError(`<${this.localName}> does not support the attribute ${name}. Expected only: ${this.#attributes.join(", ")}.`);
     }
   }
-  #update(reader, connectionError) {
+  #update(reader, connection, connectionError) {
     const content = reader && this.read(reader);
     const error = connectionError ?? reader?.error;
     if (error) {
       const isDenied = !connectionError || ["Unauthenticated", "Forbidden", "Banned"].includes(connectionError.code ?? "");
-      this.#show({ ...LOADING2, state: isDenied ? "rejected" : "disconnected", error });
+      this.#show({ ...LOADING2, state: isDenied ? "rejected" : "disconnected", error }, connection);
     } else {
-      this.#show(content && !reader.isLoading ? { ...content, state: "active", error } : LOADING2);
+      this.#show(content && !reader.isLoading ? { ...content, state: "active", error } : LOADING2, connection);
     }
   }
-  #show(next) {
+  #show({ unreported, ...next }, connection) {
     const [json, locale] = [toJson(next), localeOf(this)];
     const hasChanged = json !== this.#shownJson;
     if (next.state !== this.state) {
@@ -1167,8 +1544,10 @@ var PresenceElement = class extends Base {
       this.#states?.add(next.state);
     }
     [this.#shown, this.#shownJson] = [next, json];
-    if (hasChanged || locale !== this.#renderedWith.locale || page.settings !== this.#renderedWith.settings) {
-      this.#renderedWith = { locale, settings: page.settings };
+    const isHeld = this.#hold.update(next.state, connection, JSON.stringify([this.getAttribute("topic"), this.user]));
+    const inputs = { json: json + JSON.stringify([locale, unreported]), settings: page.settings };
+    if (!isHeld && (hasChanged || inputs.json !== this.#renderedWith.json || inputs.settings !== this.#renderedWith.settings)) {
+      this.#renderedWith = inputs;
       page.log.guard(() => this.render(next, locale));
     }
     if (hasChanged && this.isConnected) {
@@ -1179,11 +1558,13 @@ var PresenceElement = class extends Base {
 var toJson = (change) => JSON.stringify({ ...change, error: change.error?.message });
 
 // src/elements/topic-element.ts
+var IDLE_SECONDS_MAX = 86400;
 var TopicElement = class extends PresenceElement {
   /** @internal */
   constructor(styles, ...attributes) {
-    super(styles, ["topic", "join", "user", "meta", ...attributes]);
+    super(styles, ["topic", "join", "user", "meta", "idle-after", ...attributes]);
   }
+  /** The topic to show, such as `ticket:7`. Only `presence-status` works without one. */
   get topic() {
     return this.getAttribute("topic") ?? "";
   }
@@ -1204,55 +1585,198 @@ var TopicElement = class extends PresenceElement {
   set meta(value) {
     this.reflect("meta", value && (typeof value === "string" ? value : JSON.stringify(value)));
   }
+  /** With `join`, the seconds without input after which the user is away, from 1 to 86,400. Default: never. */
+  get idleAfter() {
+    return Number(this.getAttribute("idle-after")) || void 0;
+  }
+  set idleAfter(value) {
+    this.reflect("idle-after", value);
+  }
   /** @internal */
   readAttributes() {
-    const membership = { topic: readName(this, "topic", "topic"), join: readFlag(this, "join"), meta: readObject(this, "meta") };
+    const membership = {
+      topic: readName(this, "topic", "topic"),
+      join: readFlag(this, "join"),
+      meta: readObject(this, "meta"),
+      idleAfterSeconds: readInteger(this, "idle-after", IDLE_SECONDS_MAX, "whole seconds")
+    };
+    if (membership.idleAfterSeconds && !this.hasAttribute("join")) {
+      page.log.errorOnce(new TypeError(`The attribute idle-after on <${this.localName}> has no effect without join.`));
+    }
     return { membership, user: readUser(this, "user") };
+  }
+};
+
+// src/elements/user-list.ts
+import { layOut, ScrollFollower } from "./index.js";
+var ROW_PX = 44;
+var listsOpened = 0;
+var USER_LIST_STYLES = `
+  .popup {
+    --size: 32px; width: 260px; max-height: min(330px, 50vh - 24px); padding: 0; overflow: hidden auto; overscroll-behavior: contain;
+    border: 1px solid #8886; border-radius: 8px; background: Canvas; color: CanvasText; box-shadow: 0 4px 16px #0003;
+    font-size: 14px; font-weight: 400; text-align: start; cursor: default; outline-offset: -1px;
+  }
+  .rows { display: block; position: relative }
+  .row { position: absolute; display: grid; grid: auto auto / auto 1fr; gap: 0 10px; align-content: center; align-items: center;
+    inset-inline: 0; height: ${ROW_PX}px; padding: 0 12px }
+  .row .avatar { grid-row: span 2; font-weight: 600; line-height: 1 }
+  .name, .details { justify-self: start; max-width: 100%; overflow: hidden; white-space: nowrap; text-overflow: ellipsis;
+    unicode-bidi: plaintext }
+  .name:last-child { grid-row: span 2 }
+  .details { font-size: 12px; opacity: .75 }
+  .notice:not(:empty) { display: block; position: sticky; bottom: 0; padding: 8px 12px; background: inherit; white-space: normal }`;
+var UserList = class {
+  #id = listsOpened++;
+  #rows = createPart("rows", { role: "list" });
+  #notice = createPart("notice", { role: "alert" });
+  #popup = createPart("popup", { role: "dialog" }, this.#rows, this.#notice);
+  #overlay = new Overlay(this.#popup, "below");
+  #follower = new ScrollFollower(this.#popup, ROW_PX, (range) => {
+    this.#range = range;
+    page.scheduleUpdate();
+  });
+  #button;
+  #closed;
+  #rowsById = /* @__PURE__ */ new Map();
+  #loaded = { users: [], offset: 0, total: 0, status: "pending" };
+  #hasFailed = false;
+  // Undefined until the list has been drawn and measured.
+  #range;
+  // A hub can allow offsets but not anchors. The list then scrolls without them.
+  #anchorError;
+  /** @param first Shown until the server's rows arrive, and instead of them if it rejects the query. */
+  constructor(button, first, locale, closed) {
+    this.#button = button;
+    this.#closed = closed;
+    button.getRootNode().appendChild(this.#popup);
+    button.setAttribute("aria-expanded", "true");
+    const options = this.#overlay.showAt(button);
+    addEventListener("pointerdown", this.#closeIfOutside, options);
+    addEventListener("focusin", this.#closeIfOutside, options);
+    addEventListener("keydown", this.#closeOnEscape, options);
+    this.#popup.addEventListener("click", consume);
+    this.#useFirst(first);
+    this.render(locale);
+    this.#follower.start();
+    this.#popup.focus({ preventScroll: true });
+  }
+  /** Returns what `render` depends on. */
+  read(reader, topic, first) {
+    const view = this.#range && reader.range(topic, this.#range, this.#id);
+    if (this.#range?.anchor !== void 0) {
+      this.#anchorError ??= view?.error;
+    }
+    this.#hasFailed = view?.error !== void 0 && view.error !== this.#anchorError;
+    if (view?.total) {
+      this.#loaded = view;
+    } else {
+      this.#useFirst(first);
+    }
+    return [this.#content, this.#hasFailed, this.#anchorError];
+  }
+  render(locale) {
+    const [{ rows, height }, { strings }] = [this.#content, page.settings];
+    this.#rowsById = new Map(rows.map((row) => [row.id, (this.#rowsById.get(row.id) ?? new Row()).update(row, height / ROW_PX, locale)]));
+    this.#rows.style.height = `${height}px`;
+    this.#popup.setAttribute("aria-label", strings.avatars);
+    setChildren(this.#rows, Array.from(this.#rowsById.values(), (row) => row.element));
+    setText(this.#notice, this.#hasFailed ? strings.listFailed : "");
+    this.#overlay.place();
+    this.#follower.drawn(this.#anchorError ? { users: [], offset: 0 } : this.#loaded);
+  }
+  close() {
+    if (this.#popup.matches(":focus")) {
+      this.#button.focus({ preventScroll: true });
+    }
+    this.#button.setAttribute("aria-expanded", "false");
+    this.#follower.stop();
+    this.#overlay.hide();
+    this.#popup.remove();
+    this.#closed();
+    page.scheduleUpdate();
+  }
+  get #content() {
+    return layOut(this.#loaded, this.#range ?? { limit: 0 }, ROW_PX);
+  }
+  #useFirst({ users, count }) {
+    this.#loaded = { users, offset: 0, total: count, status: "pending" };
+  }
+  #closeOnEscape = (event) => {
+    if (event.key === "Escape") {
+      consume(event);
+      this.close();
+    }
+  };
+  #closeIfOutside = (event) => {
+    if (!event.composedPath().some((target) => target === this.#popup || target === this.#button)) {
+      this.close();
+    }
+  };
+};
+var Row = class {
+  element = createPart("row", { role: "listitem" });
+  #avatar = new Avatar({ "aria-hidden": "true" });
+  #name = createPart("name");
+  #details = createPart("details");
+  update({ user: listed, index, top }, total, locale) {
+    const user = listed && toElementUser(listed);
+    const details = user ? [formatList(user.activities, locale), user.status && page.settings.strings[user.status]].filter(Boolean) : [];
+    this.element.style.top = `${top}px`;
+    setAttributes(this.element, { "aria-posinset": `${index + 1}`, "aria-setsize": `${total}` });
+    setText(this.#name, user?.name ?? "\u2026");
+    setText(this.#details, details.join(" \xB7 "));
+    const avatar = user ? [this.#avatar.update(user, locale).element] : [];
+    setChildren(this.element, [...avatar, this.#name, ...details.length > 0 ? [this.#details] : []]);
+    return this;
   }
 };
 
 // src/elements/avatars.ts
 var DEFAULT_MAX = 5;
 var AVATARS_MAX = 100;
-var PREVIEW_MAX = 10;
+var ACTIVITIES_MAX = 3;
 var STYLES2 = `
   :host { display: inline-flex; vertical-align: middle; max-width: 100% }
+  [hidden] { display: none }
+  .frame { display: flex; min-width: 0 }
   .list {
     --size: var(--presence-size, 32px); --overlap: var(--presence-overlap, calc(var(--size) / 7)); --next: calc(150% - var(--overlap));
     display: flex; flex-wrap: wrap; row-gap: 2px; min-height: var(--size); padding-inline-end: var(--overlap);
-    font-style: normal; font-weight: 600; line-height: 1; letter-spacing: 0; white-space: nowrap; cursor: default; user-select: none;
+    width: max-content; max-width: calc(100vw - 2rem); font-style: normal; font-weight: 600; line-height: 1; letter-spacing: 0;
+    white-space: nowrap; cursor: default; -webkit-user-select: none; user-select: none;
   }
   .list:dir(rtl) { --next: calc(var(--overlap) - 50%) }
   .avatar, .more {
-    position: relative; display: grid; place-items: center; min-width: var(--size); height: var(--size);
-    margin-inline-end: calc(-1 * var(--overlap)); border-radius: var(--size);
+    position: relative; display: grid; place-items: center; min-width: var(--size); height: var(--size); border-radius: var(--size);
   }
-  .face {
-    display: flex; align-items: center; justify-content: center; width: var(--size); height: var(--size); overflow: hidden;
-    border-radius: inherit; background: var(--presence-user-color); color: #fff; forced-color-adjust: none;
-  }
-  .avatar:not(:last-child, :focus-visible) .face {
+  .list > * { margin-inline-end: calc(-1 * var(--overlap)) }
+  .list > :not(:last-child, .line-end, :focus-visible) .face {
     mask: radial-gradient(circle at var(--next) 50%, #0000 calc(var(--size) / 2 + 1.5px), #000 calc(var(--size) / 2 + 2.25px));
   }
-  .avatar:not(:last-child) .initials { margin-inline-end: calc(var(--overlap) * .8) }
+  .list > :not(:last-child, .line-end) .initials { margin-inline-end: calc(var(--overlap) * .8) }
   .initials, .count { font-size: calc(var(--size) * .375); unicode-bidi: plaintext }
-  img { width: 100%; height: 100%; object-fit: cover }
   .more { padding-inline: calc(var(--size) / 7); background: color-mix(in srgb, currentColor 14%, transparent) }
-  .activity {
-    position: absolute; inset-inline-start: 0; bottom: -2%; width: 34%; height: 34%; border: 1.5px solid #fff; border-radius: 50%;
-    background: var(--presence-activity-color, #f59e0b); forced-color-adjust: none;
-  }
+  [role=button] { cursor: pointer }
   :focus-visible { z-index: 1; outline: 2px solid; outline-offset: 1px }
-  ${TOOLTIP_STYLES}`;
+  ${AVATAR_STYLES}${OVERLAY_STYLES}${TOOLTIP_STYLES}${USER_LIST_STYLES}`;
 var PresenceAvatarsElement = class extends TopicElement {
   #list = createPart("list", { role: "group" });
-  #count = createPart("count");
-  #more = createPart("more", { role: "img", tabindex: "0" }, this.#count);
+  #more = new MoreButton(() => this.#toggleUserList());
   #tooltip = new Tooltip(this.#list);
+  #focus = new RovingFocus(this.#list);
+  // Test environments such as jsdom have no ResizeObserver.
+  #resizes = typeof ResizeObserver === "undefined" ? void 0 : new ResizeObserver(() => this.#markLineEnds());
   #avatars = /* @__PURE__ */ new Map();
+  #userList;
+  // The users with an avatar, and the next ones. Undefined if the server allows only the former.
+  #known;
+  #activeInRest = [];
   constructor() {
     super(STYLES2, "max", "exclude-self");
-    this.root.append(this.#list, this.#tooltip.element);
+    const frame = Object.assign(document.createElement("span"), { className: "frame" });
+    frame.append(this.#list);
+    this.root.append(frame, this.#tooltip.element);
   }
   /** The number of avatars to show, from 1 to 100. Default: 5. */
   get max() {
@@ -1268,6 +1792,11 @@ var PresenceAvatarsElement = class extends TopicElement {
   set excludeSelf(value) {
     this.reflect("exclude-self", value);
   }
+  /** The browser hides a popover whose element is moved. @internal */
+  disconnectedCallback() {
+    super.disconnectedCallback();
+    this.#userList?.close();
+  }
   /** @internal */
   readAttributes() {
     readInteger(this, "max", AVATARS_MAX);
@@ -1282,22 +1811,46 @@ var PresenceAvatarsElement = class extends TopicElement {
     const self = excludeSelf ? reader.ownKey(topic, users) : void 0;
     const others = users.filter((user) => user.key !== self);
     const isSelfCounted = others.length < users.length || self && join && count > users.length && reader.find(topic, self) !== null;
-    return { users: others.slice(0, max).map(toElementUser), count: isSelfCounted ? count - 1 : count };
+    const known = count > users.length && !this.hidden ? reader.withNextUsers(topic, users) : users;
+    const rest = known?.filter((user) => user.key !== self).slice(max) ?? [];
+    this.#known = known && { users: known, count };
+    this.#activeInRest = rest.filter((user) => activitiesOf(user).length > 0).slice(0, ACTIVITIES_MAX).map(toElementUser);
+    return {
+      users: others.slice(0, max).map(toElementUser),
+      count: isSelfCounted ? count - 1 : count,
+      unreported: [this.#activeInRest, this.#known && [this.#userList?.read(reader, topic, this.#known)]]
+    };
   }
   /** @internal */
   render({ users, count }, locale) {
-    const { strings } = page.settings;
     const rest = count - users.length;
-    this.#avatars = new Map(users.map((user) => [user.key, (this.#avatars.get(user.key) ?? new Avatar()).update(user, locale)]));
-    const children = Array.from(this.#avatars.values(), (avatar) => avatar.element);
-    if (rest > 0) {
-      setText(this.#count, strings.more(rest.toLocaleString(locale), rest));
-      this.#more.ariaLabel = strings.moreLabel(rest.toLocaleString(locale), rest);
-      children.push(this.#more);
+    if (rest === 0 || !this.#known) {
+      this.#userList?.close();
     }
-    this.#list.ariaLabel = count > 0 ? strings.avatars : null;
-    setChildren(this.#list, children);
+    const avatarOf = (user) => (this.#avatars.get(user.key) ?? new Avatar({ role: "img" })).update(user, locale);
+    this.#avatars = new Map(users.map((user) => [user.key, avatarOf(user)]));
+    const more = rest > 0 ? [this.#more.update(rest, this.#activeInRest, this.#known !== void 0, locale)] : [];
+    this.#focus.update(() => setChildren(this.#list, [...this.#avatars.values(), ...more].map((child) => child.element)));
+    setAttributes(this.#list, { "aria-label": count > 0 ? page.settings.strings.avatars : void 0 });
     this.#tooltip.refresh();
+    this.#userList?.render(locale);
+    this.#resizes?.disconnect();
+    if (count > 1) {
+      this.#resizes?.observe(this.#list);
+    }
+  }
+  #toggleUserList() {
+    if (this.#userList) {
+      this.#userList.close();
+    } else if (this.#known) {
+      this.#userList = new UserList(this.#more.element, this.#known, localeOf(this), () => this.#userList = void 0);
+      this.#tooltip.refresh();
+    }
+  }
+  #markLineEnds() {
+    const children = Array.from(this.#list.children);
+    const tops = children.map((child) => child.offsetTop);
+    children.forEach((child, index) => child.classList.toggle("line-end", (tops[index + 1] ?? -Infinity) > tops[index]));
   }
 };
 
@@ -1368,7 +1921,7 @@ var Cursor = class {
     this.#visibilityChanged = visibilityChanged;
   }
   label({ name, color }) {
-    this.element.ariaLabel = name;
+    this.element.setAttribute("aria-label", name);
     this.element.style.setProperty("--presence-user-color", color);
     setText(this.#name, name);
     return this;
@@ -1507,16 +2060,19 @@ function isPosition(value) {
 var REFRESH_MS = 2e4;
 var STYLES4 = `
   :host { display: inline-flex; align-items: baseline; gap: .4em }
-  .dot { flex: none; width: round(.65em, 1px); aspect-ratio: 1; border: .125em solid; border-radius: 50%; opacity: .55 }
-  .dot[part~=online] { border: 0; background: var(--presence-online-color, #16a34a); opacity: 1; forced-color-adjust: none }
+  .dot { --mark: .65em; flex: none; width: .65em; width: round(.65em, 1px); aspect-ratio: 1; border-radius: 50% }
+  .dot:not(.offline) { forced-color-adjust: none }
+  .offline { border: .125em solid; opacity: .55 }
+  .online { background: var(--presence-online-color, #16a34a) }
+  ${STATUS_SHAPES}
   .text { unicode-bidi: plaintext }`;
-var PresenceStatusElement = class extends PresenceElement {
+var PresenceStatusElement = class extends TopicElement {
   #dot = createPart("dot", { hidden: "" });
   #text = createPart("text");
   #key = "";
   #timer;
   constructor() {
-    super(STYLES4, ["user", "viewer"]);
+    super(STYLES4, "viewer");
     this.root.append(this.#dot, this.#text);
   }
   /** The key of the page's own user, which the other elements call `user`. */
@@ -1529,21 +2085,28 @@ var PresenceStatusElement = class extends PresenceElement {
   /** @internal */
   readAttributes() {
     this.#key = readName(this, "user", "key");
-    return { user: readUser(this, "viewer") };
+    const needsTopic = this.join || ["topic", "meta", "idle-after"].some((name) => this.hasAttribute(name));
+    return { ...needsTopic && super.readAttributes(), user: readUser(this, "viewer") };
   }
   /** @internal */
   read(reader) {
+    if (this.topic) {
+      const lastSeen2 = reader.ifAllowed(["last seen", this.#key], (optional) => optional.status(this.#key).lastSeen);
+      const user = reader.find(this.topic, this.#key);
+      reader.isLoading ||= user === void 0;
+      return user ? { users: [toElementUser(user)], count: 1 } : { users: [], count: 0, lastSeen: lastSeen2 };
+    }
     const { isOnline, lastSeen } = reader.status(this.#key);
     return isOnline ? { users: [toElementUser({ key: this.#key, metas: [] })], count: 1 } : { users: [], count: 0, lastSeen };
   }
   /** @internal */
   render(shown, locale) {
-    const { state, count, lastSeen } = shown;
-    const status = count > 0 ? "online" : "offline";
+    const { state, users: [user], lastSeen } = shown;
+    const status = user ? user.status ?? "online" : "offline";
     clearTimeout(this.#timer);
     this.#timer = lastSeen && setTimeout(() => this.render(shown, locale), REFRESH_MS);
     this.#dot.hidden = state !== "active";
-    this.#dot.part.value = `dot ${status}`;
+    this.#dot.part.value = this.#dot.className = `dot ${status}`;
     this.#text.title = lastSeen?.toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" }) ?? "";
     setText(this.#text, state !== "active" ? "" : lastSeen ? describeLastSeen(lastSeen, locale) : page.settings.strings[status]);
   }
@@ -1614,8 +2177,8 @@ var STYLES5 = `
   .text { unicode-bidi: plaintext; overflow-wrap: anywhere }
   .dots { margin-inline-end: .25em; white-space: nowrap }
   .dot {
-    display: inline-block; width: round(.33em, 1px); aspect-ratio: 1; margin-inline-end: round(.2em, 1px); vertical-align: middle;
-    border-radius: 50%; background: currentColor; opacity: .4;
+    display: inline-block; aspect-ratio: 1; vertical-align: middle; border-radius: 50%; background: currentColor; opacity: .4;
+    width: .33em; width: round(.33em, 1px); margin-inline-end: .2em; margin-inline-end: round(.2em, 1px);
   }
   @media (prefers-reduced-motion: no-preference) {
     .dot { animation: pulse 1.2s infinite }

@@ -70,35 +70,6 @@ function stateOfNames(names, view) {
   return view && (view.error || loaded === names.length) ? { isLoading: false, status: view.status, error: view.error } : { isLoading: loaded === 0, status: "pending", error: void 0 };
 }
 
-// src/react/idle.ts
-import { TIMER_MAX_MS } from "./index.js";
-var INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel"];
-function watchIdle(timeoutMs, report) {
-  if (typeof addEventListener !== "function") {
-    return () => {
-    };
-  }
-  let lastInputAt = Date.now();
-  let timer;
-  const check = () => {
-    const remainingMs = lastInputAt + timeoutMs - Date.now();
-    timer = remainingMs > 0 ? setTimeout(check, Math.min(remainingMs, TIMER_MAX_MS)) : void 0;
-    report(timer === void 0);
-  };
-  const onInput = () => {
-    lastInputAt = Date.now();
-    timer ??= setTimeout(check);
-  };
-  const listening = new AbortController();
-  INPUT_EVENTS.forEach((event) => addEventListener(event, onInput, { capture: true, passive: true, signal: listening.signal }));
-  addEventListener("focus", onInput, { signal: listening.signal });
-  check();
-  return () => {
-    listening.abort();
-    clearTimeout(timer);
-  };
-}
-
 // src/react/meta-filter.ts
 var CLOCK_STEP_MS = 2;
 var MetaFilter = class {
@@ -143,6 +114,48 @@ function changedFields(one, other, path = "") {
     return Object.keys({ ...one, ...other }).flatMap((name) => changedFields(one[name], other[name], `${path}/${name}`));
   }
   return one === other ? [] : [path];
+}
+
+// src/store/idle.ts
+import { TIMER_MAX_MS } from "./index.js";
+var INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel"];
+function watchIdle(timeoutMs, report, hiddenMs) {
+  if (typeof addEventListener !== "function") {
+    return () => {
+    };
+  }
+  let lastInputAt = Date.now();
+  let hiddenDeadline = Infinity;
+  let timer;
+  const check = () => {
+    const remainingMs = Math.min(lastInputAt + timeoutMs, hiddenDeadline) - Date.now();
+    clearTimeout(timer);
+    timer = remainingMs > 0 ? setTimeout(check, Math.min(remainingMs, TIMER_MAX_MS)) : void 0;
+    report(timer === void 0);
+  };
+  const onInput = () => {
+    lastInputAt = Date.now();
+    timer ??= setTimeout(check);
+  };
+  const listening = new AbortController();
+  INPUT_EVENTS.forEach((event) => addEventListener(event, onInput, { capture: true, passive: true, signal: listening.signal }));
+  addEventListener("focus", onInput, { signal: listening.signal });
+  if (hiddenMs !== void 0) {
+    const onVisibilityChange = () => {
+      const isHidden = document.visibilityState === "hidden";
+      hiddenDeadline = isHidden ? Date.now() + hiddenMs : Infinity;
+      lastInputAt = isHidden ? lastInputAt : Date.now();
+      check();
+    };
+    document.addEventListener("visibilitychange", onVisibilityChange, { signal: listening.signal });
+    onVisibilityChange();
+  } else {
+    check();
+  }
+  return () => {
+    listening.abort();
+    clearTimeout(timer);
+  };
 }
 
 // src/store/presence-store.ts

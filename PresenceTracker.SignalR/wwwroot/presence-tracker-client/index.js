@@ -237,82 +237,8 @@ function logUnknown(log, others, expected) {
   }
 }
 
-// src/connections/error-policy.ts
-var CODES = [
-  ["temporary", ["RateLimited", "SlowConsumer", "Overloaded", "Unavailable", "Timeout", "InternalError"]],
-  ["unauthorized", ["Forbidden", void 0]],
-  ["unauthenticated", ["Unauthenticated", "TokenExpired"]],
-  ["final", ["InvalidRequest", "InvalidMeta", "InvalidPayload", "TooLarge", "ReservedName", "AlreadyJoined"]]
-];
-var policyOf = (error) => CODES.find(([, codes]) => codes.includes(error.code))?.[0] ?? "denied";
-var isAboutCredentials = (error) => ["unauthorized", "unauthenticated"].includes(policyOf(error));
-
-// src/connections/retry-delay.ts
-var FIRST_MAX_MS = 500;
-var MAX_MS = 1e4;
-var retryDelay = (attempt, random) => random * Math.min(MAX_MS, FIRST_MAX_MS * 2 ** attempt);
-
-// src/connections/token-source.ts
-var TIMEOUT_MS = 15e3;
-var callTokenCallback = async (callback, signal) => String(await (callback && Reflect.apply(callback, void 0, signal ? [signal] : [])) || "");
-var TokenSource = class {
-  #callback;
-  #waiting = /* @__PURE__ */ new Set();
-  #late;
-  // Incremented when the calls in progress become too old to serve other requests.
-  #generation = 0;
-  constructor(callback) {
-    this.#callback = callback;
-  }
-  /** The user or their permissions may have changed. */
-  discardLateTokens() {
-    this.#generation++;
-    this.#late = void 0;
-  }
-  /** @param ended Aborted when the token is no longer needed. */
-  fetch(ended) {
-    const late = this.#late;
-    this.#late = void 0;
-    if (late && Date.now() - late.arrivedAt < TIMEOUT_MS) {
-      return Promise.resolve(late.token);
-    }
-    return new Promise((resolve, reject) => {
-      const [call, generation] = [new AbortController(), this.#generation];
-      const finish = (settle) => {
-        cancel();
-        this.#waiting.delete(acceptLate);
-        settle();
-      };
-      const acceptLate = (token) => {
-        finish(() => resolve(token));
-        call.abort();
-      };
-      const cancel = onDeadline(TIMEOUT_MS, ended, () => {
-        const limit = ended.aborted ? "before the connection was closed" : `within ${TIMEOUT_MS / 1e3} seconds`;
-        finish(() => reject(new Error(`The token callback did not return ${limit}.`)));
-        call.abort();
-      });
-      const returned = (token) => {
-        if (!call.signal.aborted) {
-          this.discardLateTokens();
-          finish(() => resolve(token));
-        } else if (token && generation === this.#generation && !ended.aborted) {
-          this.#useLate(token);
-        }
-      };
-      this.#waiting.add(acceptLate);
-      callTokenCallback(this.#callback, call.signal).then(returned, (error) => finish(() => reject(error)));
-    });
-  }
-  #useLate(token) {
-    this.#generation++;
-    this.#late = this.#waiting.size === 0 ? { token, arrivedAt: Date.now() } : void 0;
-    this.#waiting.forEach((accept) => accept(token));
-  }
-};
-
 // src/connections/credentials-check.ts
-var TIMEOUT_MS2 = 2e3;
+var TIMEOUT_MS = 2e3;
 var PAUSE_MS = 5e3;
 var REJECTED = "The server rejected the connection with HTTP 401. Sign in, or send a valid token.";
 var failedSockets = /* @__PURE__ */ new WeakMap();
@@ -332,7 +258,7 @@ var CredentialsCheck = class {
   }
   async #check(request, cause, phase) {
     const call = new AbortController();
-    const status = await withDeadline(TIMEOUT_MS2, phase, statusOf(request, call.signal)).catch(() => void 0);
+    const status = await withDeadline(TIMEOUT_MS, phase, statusOf(request, call.signal)).catch(() => void 0);
     call.abort();
     if (status === 401) {
       return new RefusedError(REJECTED, { cause, code: "Unauthenticated" });
@@ -554,6 +480,95 @@ var hasPendingCalls = (hub) => Object.values(hub).some((field) => field?.constru
 var withConnectTimeout = (options = {}) => {
   const socket = typeof document === "undefined" ? void 0 : socketOption({});
   return socket ? { ...socket, timeout: CONNECT_TIMEOUT_MS, ...options } : options;
+};
+
+// src/connections/error-policy.ts
+var CODES = [
+  ["temporary", ["RateLimited", "SlowConsumer", "Overloaded", "Unavailable", "Timeout", "InternalError"]],
+  ["unauthorized", ["Forbidden", void 0]],
+  ["unauthenticated", ["Unauthenticated", "TokenExpired"]],
+  ["final", ["InvalidRequest", "InvalidMeta", "InvalidPayload", "TooLarge", "ReservedName", "AlreadyJoined"]]
+];
+var policyOf = (error) => CODES.find(([, codes]) => codes.includes(error.code))?.[0] ?? "denied";
+var isAboutCredentials = (error) => ["unauthorized", "unauthenticated"].includes(policyOf(error));
+
+// src/connections/retry-delay.ts
+var FIRST_MAX_MS = 500;
+var MAX_MS = 1e4;
+var retryDelay = (attempt, random) => random * Math.min(MAX_MS, FIRST_MAX_MS * 2 ** attempt);
+
+// src/connections/signalr.ts
+var loadSignalR = async () => globalThis.signalR ?? import("@microsoft/signalr").catch((cause) => {
+  throw new Error("Failed to load SignalR. Install @microsoft/signalr, or add a script tag for signalr.min.js.", { cause });
+});
+async function buildHub(url, log, getSignal, accessTokenFactory) {
+  const { HubConnectionBuilder, HttpTransportType, LogLevel } = await loadSignalR();
+  const socket = socketOption({ getSignal, isHandshakeNext: () => true, attempted: (failed) => void failedSockets.set(hub, failed) });
+  const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets, ...accessTokenFactory && { accessTokenFactory } };
+  const hub = new HubConnectionBuilder().withUrl(url, { ...options, ...socket }).configureLogging(LogLevel.None).build();
+  if (!socket) {
+    interceptWaits(hub, log, getSignal);
+  }
+  return hub;
+}
+
+// src/connections/token-source.ts
+var TIMEOUT_MS2 = 15e3;
+var callTokenCallback = async (callback, signal) => String(await (callback && Reflect.apply(callback, void 0, signal ? [signal] : [])) || "");
+var TokenSource = class {
+  #callback;
+  #waiting = /* @__PURE__ */ new Set();
+  #late;
+  // Incremented when the calls in progress become too old to serve other requests.
+  #generation = 0;
+  constructor(callback) {
+    this.#callback = callback;
+  }
+  /** The user or their permissions may have changed. */
+  discardLateTokens() {
+    this.#generation++;
+    this.#late = void 0;
+  }
+  /** @param ended Aborted when the token is no longer needed. */
+  fetch(ended) {
+    const late = this.#late;
+    this.#late = void 0;
+    if (late && Date.now() - late.arrivedAt < TIMEOUT_MS2) {
+      return Promise.resolve(late.token);
+    }
+    return new Promise((resolve, reject) => {
+      const [call, generation] = [new AbortController(), this.#generation];
+      const finish = (settle) => {
+        cancel();
+        this.#waiting.delete(acceptLate);
+        settle();
+      };
+      const acceptLate = (token) => {
+        finish(() => resolve(token));
+        call.abort();
+      };
+      const cancel = onDeadline(TIMEOUT_MS2, ended, () => {
+        const limit = ended.aborted ? "before the connection was closed" : `within ${TIMEOUT_MS2 / 1e3} seconds`;
+        finish(() => reject(new Error(`The token callback did not return ${limit}.`)));
+        call.abort();
+      });
+      const returned = (token) => {
+        if (!call.signal.aborted) {
+          this.discardLateTokens();
+          finish(() => resolve(token));
+        } else if (token && generation === this.#generation && !ended.aborted) {
+          this.#useLate(token);
+        }
+      };
+      this.#waiting.add(acceptLate);
+      callTokenCallback(this.#callback, call.signal).then(returned, (error) => finish(() => reject(error)));
+    });
+  }
+  #useLate(token) {
+    this.#generation++;
+    this.#late = this.#waiting.size === 0 ? { token, arrivedAt: Date.now() } : void 0;
+    this.#waiting.forEach((accept) => accept(token));
+  }
 };
 
 // src/common/unproxied.ts
@@ -1319,20 +1334,6 @@ var Connection = class {
     }
   }
 };
-
-// src/connections/signalr.ts
-async function buildHub(url, log, getSignal, accessTokenFactory) {
-  const { HubConnectionBuilder, HttpTransportType, LogLevel } = globalThis.signalR ?? await import("@microsoft/signalr").catch((cause) => {
-    throw new Error("Failed to load SignalR. Install @microsoft/signalr, or add a script tag for signalr.min.js.", { cause });
-  });
-  const socket = socketOption({ getSignal, isHandshakeNext: () => true, attempted: (failed) => void failedSockets.set(hub, failed) });
-  const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets, ...accessTokenFactory && { accessTokenFactory } };
-  const hub = new HubConnectionBuilder().withUrl(url, { ...options, ...socket }).configureLogging(LogLevel.None).build();
-  if (!socket) {
-    interceptWaits(hub, log, getSignal);
-  }
-  return hub;
-}
 
 // src/connections/token-renewal.ts
 var RENEW_AHEAD_MAX_MS = 6e4;
@@ -3982,6 +3983,7 @@ export {
   VERSION,
   View,
   ViewContent,
+  buildHub,
   byteLength,
   callTokenCallback,
   checkRowHeight,
@@ -3990,6 +3992,7 @@ export {
   isAboutCredentials,
   isValidName,
   layOut,
+  loadSignalR,
   logUnknown,
   namesIn,
   onDeadline,

@@ -1,5 +1,13 @@
 import { TopicElement } from "./topic-element.js";
-/** `<presence-avatars>` shows the first users of a topic, and counts the others. */
+/**
+ * `<presence-avatars>` shows the first users of a topic, and counts the others. The count opens the list of everyone.
+ * @tag presence-avatars
+ * @cssprop --presence-size
+ * @cssprop --presence-overlap
+ * @cssprop --presence-activity-color
+ * @cssprop --presence-away-color
+ * @cssprop --presence-busy-color
+ */
 export declare class PresenceAvatarsElement extends TopicElement {
     #private;
     constructor();

@@ -1,6 +1,9 @@
 import type { ElementState, ElementUser, PresenceChange } from "./types.js";
 declare const Base: typeof HTMLElement;
-/** What all presence elements have. They never change their own attributes or children, which a morph or a framework would undo. */
+/**
+ * What all presence elements have. They never change their own attributes or children, which a morph or a framework would undo.
+ * @fires {CustomEvent<PresenceChange>} presence-change - The state or the users have changed.
+ */
 export declare abstract class PresenceElement extends Base {
     #private;
     static readonly observedAttributes: readonly string[];

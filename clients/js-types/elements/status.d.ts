@@ -1,6 +1,12 @@
-import { PresenceElement } from "./presence-element.js";
-/** `<presence-status>` shows whether a user is online in any topic, or when they were last seen. */
-export declare class PresenceStatusElement extends PresenceElement {
+import { TopicElement } from "./topic-element.js";
+/**
+ * `<presence-status>` shows whether a user is online, or when they were last seen. With a topic, it also shows away and busy.
+ * @tag presence-status
+ * @cssprop --presence-online-color
+ * @cssprop --presence-away-color
+ * @cssprop --presence-busy-color
+ */
+export declare class PresenceStatusElement extends TopicElement {
     #private;
     constructor();
     /** The key of the page's own user, which the other elements call `user`. */

@@ -1,7 +1,7 @@
 import type { ListedMeta, TokenCallback } from "../common/types.js";
 import type { PresenceClient } from "../presence-client.js";
 /**
- * An element shows users only while it is `active`.
+ * An element shows users only while it is `active`, and for the first 3 seconds of a reconnect.
  * - `loading`: waiting for the first connection, or for the server's data.
  * - `disconnected`: the connection failed or was lost.
  * - `rejected`: the server denied access, or a limit was exceeded.
@@ -17,6 +17,8 @@ export interface ElementUser {
     avatar: string | undefined;
     /** The distinct values of the field `activity` on the user's devices. */
     activities: readonly string[];
+    /** `busy` if any device has `doNotDisturb`, or else `away` if all have `idle`. Absent for an active user. */
+    status?: "away" | "busy";
     /** A CSS color that depends only on the key. White text is readable on it. */
     color: string;
     metas: readonly ListedMeta[];
@@ -40,11 +42,19 @@ export interface ElementStrings {
     /** What a screen reader calls a group of avatars. */
     avatars: string;
     activity: (name: string, activities: string) => string;
+    /** Adds `away` or `busy` to the label of an avatar. */
+    withStatus?: (label: string, status: string) => string;
     /** The label after the last avatar, such as "+12". */
     more: (number: string, count: number) => string;
     /** That label on hover, and for screen readers. */
     moreLabel: (number: string, count: number) => string;
+    /** Adds the activities of up to three counted users to `moreLabel`. */
+    moreActivity?: (label: string, activities: string) => string;
+    /** Shown in the list of everyone if the server rejects its rows. */
+    listFailed?: string;
     online: string;
+    away?: string;
+    busy?: string;
     offline: string;
     lastSeen: (ago: string, time: Date) => string;
     /** For less than a minute ago. */
@@ -58,7 +68,9 @@ export interface ElementOptions {
     url?: string | URL | undefined;
     /** Returns the user's token. It is called for each connection, and before the token expires. */
     getToken?: TokenCallback | undefined;
-    /** Your own client, instead of `url` and `getToken`. The elements start it once if necessary, and never stop it. */
+    /** Falls back to server-sent events or long polling if WebSockets are blocked. It needs sticky sessions. Default: false. */
+    negotiate?: boolean | undefined;
+    /** Your own client, instead of `url`, `getToken` and `negotiate`. The elements start it once if necessary, and never stop it. */
     client?: PresenceClient | undefined;
     /** The origins from which pictures may load besides the page's own, such as `https://cdn.example.com`; `*` allows all. */
     imageOrigins?: readonly string[] | undefined;

@@ -1,5 +1,8 @@
 import { TopicElement } from "./topic-element.js";
-/** `<presence-typing>` shows which other users of a topic are typing, and reports the typing in one input. */
+/**
+ * `<presence-typing>` shows which other users of a topic are typing, and reports the typing in one input.
+ * @tag presence-typing
+ */
 export declare class PresenceTypingElement extends TopicElement {
     #private;
     constructor();

@@ -41,7 +41,12 @@ declare global {
 }
 
 type CommonProps = { user?: string | undefined; "onpresence-change"?: (event: CustomEvent<PresenceChange>) => void };
-type TopicProps = CommonProps & { topic: string; join?: boolean | undefined; meta?: object | string | undefined };
+type TopicProps = CommonProps & {
+  topic: string;
+  join?: boolean | undefined;
+  meta?: object | string | undefined;
+  "idle-after"?: number | string | undefined;
+};
 
 declare module "react" {
   // These merge with React's own, and let this block compile in a project without React.
@@ -53,7 +58,7 @@ declare module "react" {
     interface IntrinsicElements {
       "presence-avatars": PresenceElementProps<PresenceAvatarsElement> & TopicProps & { max?: number | string; "exclude-self"?: boolean };
       "presence-cursors": PresenceElementProps<PresenceCursorsElement> & TopicProps;
-      "presence-status": PresenceElementProps<PresenceStatusElement> & CommonProps & { user: string; viewer?: string };
+      "presence-status": PresenceElementProps<PresenceStatusElement> & Partial<TopicProps> & { user: string; viewer?: string };
       "presence-typing": PresenceElementProps<PresenceTypingElement> & TopicProps & { for?: string };
     }
   }

@@ -15,8 +15,8 @@ import {
   type CountsSnapshot, type GroupedPageSnapshot, type KeysSnapshot, reuseIfEqual, snapshotOfView, type SubscriptionState,
   type ViewRequest,
 } from "./store/hook-views.js";
-import { watchIdle } from "./react/idle.js";
 import { MetaFilter } from "./react/meta-filter.js";
+import { watchIdle } from "./store/idle.js";
 import { PresenceStore } from "./store/presence-store.js";
 import { RetriedCallback } from "./react/retried-callback.js";
 import { type HookRequest, LOADING, type Mode, type TopicSnapshot } from "./store/shared-topic.js";

@@ -7,14 +7,21 @@ import { configure } from "../dist/elements.js";
 import { CursorSender } from "../dist/elements/cursor-sender.js";
 import { formatAgo, initialsOf, withNames } from "../dist/elements/language.js";
 import { toElementUser } from "../dist/elements/profile.js";
+import { PresenceClient } from "../dist/index.js";
 
-test("initials are whole characters in any script", () => {
+test("initials are whole characters in any script, with and without Intl.Segmenter", t => {
   const expected = {
     "ann": "A", "Ann van der Berg": "AB", "@bob (Sales)": "B", "e\u0301mile zola": "E\u0301Z", "Ольга Иванова": "ОИ", "山田 太郎": "山",
     "김민준": "김", "محمد علي": "م\u200cع", "किरण शर्मा": "कि", "👩‍💻": "👩‍💻", "🔥 Max": "M", "???": "?",
+    "🇸🇪🇳🇴": "🇸🇪", "👍🏽!": "👍🏽",
   };
   assert.deepEqual(Object.keys(expected).map(name => initialsOf(name, "en")), Object.values(expected));
   assert.equal(initialsOf("ipek", "tr"), "İ");
+
+  const { Segmenter } = Intl;
+  t.after(() => (Intl.Segmenter = Segmenter));
+  Intl.Segmenter = undefined;
+  assert.deepEqual(Object.keys(expected).map(name => initialsOf(name, "en")), Object.values(expected));
 });
 
 test("the enricher's name wins over a meta's, and the activities of all tabs are combined", () => {
@@ -54,5 +61,7 @@ test("configure names a wrong option", () => {
   assert.throws(() => configure({ client: {} }), /Expected a PresenceClient/);
   assert.throws(() => configure({ imageOrigins: ["cdn.example.com"] }), /Invalid image origin 'cdn.example.com'/);
   assert.throws(() => configure({ strings: { typing: "writes" } }), /Invalid strings.typing \(string\). Expected a function/);
-  assert.throws(() => configure({ strings: { away: "Away" } }), /Unknown string "away"/);
+  assert.throws(() => configure({ strings: { asleep: "Asleep" } }), /Unknown string "asleep"/);
+  assert.throws(() => configure({ negotiate: "false" }), /Invalid negotiate \(string\)/);
+  assert.throws(() => configure({ negotiate: true, client: new PresenceClient("/hub") }), /cannot be combined with negotiate/);
 });

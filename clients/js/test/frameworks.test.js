@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { reactive, ref } from "@vue/reactivity";
-import { watchIdle } from "../dist/react/idle.js";
+import { watchIdle } from "../dist/store/idle.js";
 import { Presence, ScrollingList } from "../dist/index.js";
 import { setUp } from "./support/scenario.js";
 

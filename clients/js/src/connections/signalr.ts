@@ -3,18 +3,20 @@ import type { Log } from "../common/log.js";
 import { failedSockets } from "./credentials-check.js";
 import { interceptWaits, socketOption } from "./signalr-internals.js";
 
+/** A static import would break pages without a build step, which load SignalR as a global. */
+export const loadSignalR = async (): Promise<typeof SignalR> =>
+  (globalThis as { signalR?: typeof SignalR }).signalR ??
+  import("@microsoft/signalr").catch((cause: unknown) => {
+    throw new Error("Failed to load SignalR. Install @microsoft/signalr, or add a script tag for signalr.min.js.", { cause });
+  });
+
 /**
  * Builds a connection that skips negotiation, so that it needs no sticky sessions. SignalR cannot time out or cancel a WebSocket that is
  * opening. `socketOption` adds that with a wrapped WebSocket class. Where it cannot (Node.js), `interceptWaits` patches the built hub.
  * @param getSignal Returns a signal that is aborted when the current connection attempt is no longer needed.
  */
 export async function buildHub(url: string, log: Log, getSignal: () => AbortSignal, accessTokenFactory?: () => Promise<string>) {
-  // A static import would break pages without a build step, which load SignalR as a global.
-  const { HubConnectionBuilder, HttpTransportType, LogLevel } =
-    (globalThis as { signalR?: typeof SignalR }).signalR ??
-    (await import("@microsoft/signalr").catch((cause: unknown) => {
-      throw new Error("Failed to load SignalR. Install @microsoft/signalr, or add a script tag for signalr.min.js.", { cause });
-    }));
+  const { HubConnectionBuilder, HttpTransportType, LogLevel } = await loadSignalR();
   const socket = socketOption({ getSignal, isHandshakeNext: () => true, attempted: failed => void failedSockets.set(hub, failed) });
   const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets, ...(accessTokenFactory && { accessTokenFactory }) };
 

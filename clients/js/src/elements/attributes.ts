@@ -33,10 +33,10 @@ export function readFlag(element: Element, name: string): boolean {
   return isSet(element, name);
 }
 
-export function readInteger(element: Element, name: string, max: number): number | undefined {
+export function readInteger(element: Element, name: string, max: number, kind = "an integer"): number | undefined {
   const text = element.getAttribute(name)?.trim();
   if (text && !(/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max)) {
-    throw invalidAttribute(element, name, `an integer from 1 to ${max}`);
+    throw invalidAttribute(element, name, `${kind} from 1 to ${max}`);
   }
 
   return text ? Number(text) : undefined;

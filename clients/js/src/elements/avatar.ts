@@ -1,19 +1,57 @@
-import { createPart, setText } from "./dom.js";
+import { createPart, setAttributes, setText } from "./dom.js";
 import { formatList, initialsOf, withNames } from "./language.js";
 import { page } from "./page.js";
 import type { ElementUser } from "./types.js";
+
+// Away is a crescent, and busy has a bar, so that they do not differ by color alone. The elements set --mark to the shape's size.
+export const STATUS_SHAPES = `
+  .away { box-shadow: inset calc(var(--mark) * -.3) calc(var(--mark) * -.2) var(--presence-away-color, #b7791f) }
+  .busy { background: linear-gradient(#fff 0 0) center / 64% 22% no-repeat var(--presence-busy-color, #dc2626) }`;
+
+export const AVATAR_STYLES = `
+  .face {
+    display: flex; align-items: center; justify-content: center; width: var(--size); height: var(--size); overflow: hidden;
+    border-radius: inherit; background: var(--presence-user-color); color: #fff; forced-color-adjust: none;
+  }
+  img { width: 100%; height: 100%; object-fit: cover }
+  [part~=away] .face { background: color-mix(in srgb, var(--presence-user-color) 22%, #0000); color: inherit; forced-color-adjust: auto }
+  [part~=away] img { opacity: .45 }
+  .activity, .status {
+    position: absolute; inset-inline-start: 0; width: var(--mark); height: var(--mark); border: 1.5px solid #fff; border-radius: 50%;
+    forced-color-adjust: none;
+  }
+  .activity { --mark: calc(var(--size) * .34); bottom: -2%; background: var(--presence-activity-color, #f59e0b) }
+  .status { --mark: calc(var(--size) * .3); box-sizing: content-box; top: -4%; inset-inline-start: -2%; background: #fff }
+  ${STATUS_SHAPES}`;
+
+/** Such as "Ann is editing", or only the name. */
+export function describeActivity({ name, activities }: ElementUser, locale: string): string {
+  const describe = ([shownName]: readonly string[]) => page.settings.strings.activity(shownName!, formatList(activities, locale));
+  return activities.length > 0 ? withNames([name], describe) : name;
+}
 
 /** One user in `presence-avatars`. The initials show until the picture has loaded, and so also if it is broken. */
 export class Avatar {
   readonly #initials = createPart("initials");
   readonly #face = createPart("face", {}, this.#initials);
   readonly #badge = createPart("activity");
-  readonly element: HTMLElement = createPart("avatar", { role: "img", tabindex: "0" }, this.#face, this.#badge);
+  readonly #status = createPart("status");
+  readonly element: HTMLElement;
   #url: string | undefined;
 
-  update({ name, avatar, activities, color }: ElementUser, locale: string): this {
-    const describe = ([shownName]: readonly string[]) => page.settings.strings.activity(shownName!, formatList(activities, locale));
-    this.element.ariaLabel = activities.length > 0 ? withNames([name], describe) : name;
+  constructor(attributes: Record<string, string>) {
+    this.element = createPart("avatar", attributes, this.#face, this.#badge, this.#status);
+  }
+
+  update(user: ElementUser, locale: string): this {
+    const { name, avatar, activities, color, status } = user;
+    const [{ strings }, label] = [page.settings, describeActivity(user, locale)];
+    setAttributes(this.element, {
+      "aria-label": status ? strings.withStatus(label, strings[status]) : label,
+      "part": status ? `avatar ${status}` : "avatar",
+    });
+    this.#status.className = `status ${status ?? ""}`;
+    this.#status.hidden = !status;
     this.element.style.setProperty("--presence-user-color", color);
     this.#badge.hidden = activities.length === 0;
     setText(this.#initials, initialsOf(name, locale));

@@ -1,62 +1,79 @@
 import { isSet, readFlag, readInteger } from "./attributes.js";
-import { Avatar } from "./avatar.js";
-import { createPart, setChildren, setText } from "./dom.js";
+import { Avatar, AVATAR_STYLES } from "./avatar.js";
+import { createPart, setAttributes, setChildren } from "./dom.js";
+import { localeOf } from "./language.js";
+import { MoreButton } from "./more-button.js";
+import { OVERLAY_STYLES } from "./overlay.js";
 import { type Declaration, page } from "./page.js";
 import type { Content } from "./presence-element.js";
-import { toElementUser } from "./profile.js";
-import type { Reader } from "./reader.js";
+import { activitiesOf, toElementUser } from "./profile.js";
+import { type FirstUsers, PREVIEW_MAX, type Reader } from "./reader.js";
+import { RovingFocus } from "./roving-focus.js";
 import { Tooltip, TOOLTIP_STYLES } from "./tooltip.js";
 import { TopicElement } from "./topic-element.js";
-import type { PresenceChange } from "./types.js";
+import type { ElementUser, PresenceChange } from "./types.js";
+import { USER_LIST_STYLES, UserList } from "./user-list.js";
 
 const DEFAULT_MAX = 5;
 const AVATARS_MAX = 100;
+const ACTIVITIES_MAX = 3;
 
-// The server's limit.
-const PREVIEW_MAX = 10;
-
+// The list claims one line from a table or a flex container. It wraps only if the window or its frame is narrower than that.
 // Each face has a gap cut out for the next one. Unlike a border, that fits any background.
 const STYLES = `
   :host { display: inline-flex; vertical-align: middle; max-width: 100% }
+  [hidden] { display: none }
+  .frame { display: flex; min-width: 0 }
   .list {
     --size: var(--presence-size, 32px); --overlap: var(--presence-overlap, calc(var(--size) / 7)); --next: calc(150% - var(--overlap));
     display: flex; flex-wrap: wrap; row-gap: 2px; min-height: var(--size); padding-inline-end: var(--overlap);
-    font-style: normal; font-weight: 600; line-height: 1; letter-spacing: 0; white-space: nowrap; cursor: default; user-select: none;
+    width: max-content; max-width: calc(100vw - 2rem); font-style: normal; font-weight: 600; line-height: 1; letter-spacing: 0;
+    white-space: nowrap; cursor: default; -webkit-user-select: none; user-select: none;
   }
   .list:dir(rtl) { --next: calc(var(--overlap) - 50%) }
   .avatar, .more {
-    position: relative; display: grid; place-items: center; min-width: var(--size); height: var(--size);
-    margin-inline-end: calc(-1 * var(--overlap)); border-radius: var(--size);
+    position: relative; display: grid; place-items: center; min-width: var(--size); height: var(--size); border-radius: var(--size);
   }
-  .face {
-    display: flex; align-items: center; justify-content: center; width: var(--size); height: var(--size); overflow: hidden;
-    border-radius: inherit; background: var(--presence-user-color); color: #fff; forced-color-adjust: none;
-  }
-  .avatar:not(:last-child, :focus-visible) .face {
+  .list > * { margin-inline-end: calc(-1 * var(--overlap)) }
+  .list > :not(:last-child, .line-end, :focus-visible) .face {
     mask: radial-gradient(circle at var(--next) 50%, #0000 calc(var(--size) / 2 + 1.5px), #000 calc(var(--size) / 2 + 2.25px));
   }
-  .avatar:not(:last-child) .initials { margin-inline-end: calc(var(--overlap) * .8) }
+  .list > :not(:last-child, .line-end) .initials { margin-inline-end: calc(var(--overlap) * .8) }
   .initials, .count { font-size: calc(var(--size) * .375); unicode-bidi: plaintext }
-  img { width: 100%; height: 100%; object-fit: cover }
   .more { padding-inline: calc(var(--size) / 7); background: color-mix(in srgb, currentColor 14%, transparent) }
-  .activity {
-    position: absolute; inset-inline-start: 0; bottom: -2%; width: 34%; height: 34%; border: 1.5px solid #fff; border-radius: 50%;
-    background: var(--presence-activity-color, #f59e0b); forced-color-adjust: none;
-  }
+  [role=button] { cursor: pointer }
   :focus-visible { z-index: 1; outline: 2px solid; outline-offset: 1px }
-  ${TOOLTIP_STYLES}`;
+  ${AVATAR_STYLES}${OVERLAY_STYLES}${TOOLTIP_STYLES}${USER_LIST_STYLES}`;
 
-/** `<presence-avatars>` shows the first users of a topic, and counts the others. */
+/**
+ * `<presence-avatars>` shows the first users of a topic, and counts the others. The count opens the list of everyone.
+ * @tag presence-avatars
+ * @cssprop --presence-size
+ * @cssprop --presence-overlap
+ * @cssprop --presence-activity-color
+ * @cssprop --presence-away-color
+ * @cssprop --presence-busy-color
+ */
 export class PresenceAvatarsElement extends TopicElement {
   readonly #list = createPart("list", { role: "group" });
-  readonly #count = createPart("count");
-  readonly #more = createPart("more", { role: "img", tabindex: "0" }, this.#count);
+  readonly #more = new MoreButton(() => this.#toggleUserList());
   readonly #tooltip = new Tooltip(this.#list);
+  readonly #focus = new RovingFocus(this.#list);
+
+  // Test environments such as jsdom have no ResizeObserver.
+  readonly #resizes = typeof ResizeObserver === "undefined" ? undefined : new ResizeObserver(() => this.#markLineEnds());
   #avatars = new Map<string, Avatar>();
+  #userList: UserList | undefined;
+
+  // The users with an avatar, and the next ones. Undefined if the server allows only the former.
+  #known: FirstUsers | undefined;
+  #activeInRest: readonly ElementUser[] = [];
 
   constructor() {
     super(STYLES, "max", "exclude-self");
-    this.root.append(this.#list, this.#tooltip.element);
+    const frame = Object.assign(document.createElement("span"), { className: "frame" });
+    frame.append(this.#list);
+    this.root.append(frame, this.#tooltip.element);
   }
 
   /** The number of avatars to show, from 1 to 100. Default: 5. */
@@ -77,6 +94,12 @@ export class PresenceAvatarsElement extends TopicElement {
     this.reflect("exclude-self", value);
   }
 
+  /** The browser hides a popover whose element is moved. @internal */
+  override disconnectedCallback(): void {
+    super.disconnectedCallback();
+    this.#userList?.close();
+  }
+
   /** @internal */
   protected override readAttributes(): Declaration {
     readInteger(this, "max", AVATARS_MAX);
@@ -94,23 +117,51 @@ export class PresenceAvatarsElement extends TopicElement {
 
     // A user who has joined is among the rest, unless they are invisible.
     const isSelfCounted = others.length < users.length || (self && join && count > users.length && reader.find(topic, self) !== null);
-    return { users: others.slice(0, max).map(toElementUser), count: isSelfCounted ? count - 1 : count };
+    const known = count > users.length && !this.hidden ? reader.withNextUsers(topic, users) : users;
+    const rest = known?.filter(user => user.key !== self).slice(max) ?? [];
+    this.#known = known && { users: known, count };
+    this.#activeInRest = rest.filter(user => activitiesOf(user).length > 0).slice(0, ACTIVITIES_MAX).map(toElementUser);
+    return {
+      users: others.slice(0, max).map(toElementUser),
+      count: isSelfCounted ? count - 1 : count,
+      unreported: [this.#activeInRest, this.#known && [this.#userList?.read(reader, topic, this.#known)]],
+    };
   }
 
   /** @internal */
   protected render({ users, count }: PresenceChange, locale: string): void {
-    const { strings } = page.settings;
     const rest = count - users.length;
-    this.#avatars = new Map(users.map(user => [user.key, (this.#avatars.get(user.key) ?? new Avatar()).update(user, locale)]));
-    const children = Array.from(this.#avatars.values(), avatar => avatar.element);
-    if (rest > 0) {
-      setText(this.#count, strings.more(rest.toLocaleString(locale), rest));
-      this.#more.ariaLabel = strings.moreLabel(rest.toLocaleString(locale), rest);
-      children.push(this.#more);
+    if (rest === 0 || !this.#known) {
+      this.#userList?.close();
     }
 
-    this.#list.ariaLabel = count > 0 ? strings.avatars : null;
-    setChildren(this.#list, children);
+    const avatarOf = (user: ElementUser) => (this.#avatars.get(user.key) ?? new Avatar({ role: "img" })).update(user, locale);
+    this.#avatars = new Map(users.map(user => [user.key, avatarOf(user)]));
+    const more = rest > 0 ? [this.#more.update(rest, this.#activeInRest, this.#known !== undefined, locale)] : [];
+    this.#focus.update(() => setChildren(this.#list, [...this.#avatars.values(), ...more].map(child => child.element)));
+    setAttributes(this.#list, { "aria-label": count > 0 ? page.settings.strings.avatars : undefined });
     this.#tooltip.refresh();
+    this.#userList?.render(locale);
+
+    // A new observation reports once after the next layout, even if the size stays.
+    this.#resizes?.disconnect();
+    if (count > 1) {
+      this.#resizes?.observe(this.#list);
+    }
+  }
+
+  #toggleUserList(): void {
+    if (this.#userList) {
+      this.#userList.close();
+    } else if (this.#known) {
+      this.#userList = new UserList(this.#more.element, this.#known, localeOf(this), () => (this.#userList = undefined));
+      this.#tooltip.refresh();
+    }
+  }
+
+  #markLineEnds(): void {
+    const children = Array.from(this.#list.children) as HTMLElement[];
+    const tops = children.map(child => child.offsetTop);
+    children.forEach((child, index) => child.classList.toggle("line-end", (tops[index + 1] ?? -Infinity) > tops[index]!));
   }
 }

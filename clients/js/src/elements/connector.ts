@@ -1,4 +1,7 @@
-import { PresenceClient } from "../presence-client.js";
+import type * as SignalR from "@microsoft/signalr";
+import { loadSignalR } from "../connections/signalr.js";
+import type { PresenceClient } from "../presence-client.js";
+import { createNegotiatingClient, createWebSocketClient } from "./own-client.js";
 import type { Settings } from "./settings.js";
 import { type Observer, SharedConnection } from "./shared-connection.js";
 
@@ -12,17 +15,19 @@ export class Connector {
   #settings: Settings | undefined;
   #user: string | undefined;
   #pendingRenewals = 0;
+  #signalR: typeof SignalR | undefined;
 
   constructor(observer: Observer) {
     this.#observer = observer;
   }
 
-  /** Returns undefined while the application's client is reconnecting as the new user. */
+  /** Returns undefined while the application's client is reconnecting as the new user, or SignalR is loading. */
   connect(settings: Settings, defaultUrl: string, user: string | undefined): SharedConnection | undefined {
-    const { client, url, getToken } = settings;
+    const { client, url, getToken, negotiate } = settings;
     const [previous, isOtherUser] = [this.#settings, user !== this.#user];
     [this.#settings, this.#user] = [settings, user];
-    if (isOtherUser || client !== previous?.client || url !== previous?.url || !getToken !== !previous?.getToken) {
+    const isOtherHub = client !== previous?.client || url !== previous?.url || !negotiate !== !previous?.negotiate;
+    if (isOtherUser || isOtherHub || !getToken !== !previous?.getToken) {
       this.release();
     } else if (getToken !== previous?.getToken) {
       this.current?.store.tokenCallbackChanged();
@@ -34,9 +39,15 @@ export class Connector {
       if (isOtherUser && client === previous?.client) {
         void this.#renew(this.current);
       }
-    } else {
-      const getLatestToken = getToken && (() => this.#settings?.getToken?.());
-      this.current ??= new SharedConnection(new PresenceClient(url ?? defaultUrl, getLatestToken), this.#observer);
+    } else if (negotiate && !this.#signalR) {
+      void loadSignalR().then(signalR => {
+        this.#signalR = signalR;
+        this.#observer.changed();
+      });
+    } else if (!this.current) {
+      const target = [url ?? defaultUrl, getToken && (() => this.#settings?.getToken?.())] as const;
+      const own = negotiate ? createNegotiatingClient(this.#signalR!, ...target) : createWebSocketClient(...target);
+      this.current = new SharedConnection(own, this.#observer);
     }
 
     return client && this.#pendingRenewals > 0 ? undefined : this.current;

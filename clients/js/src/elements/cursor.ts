@@ -37,7 +37,7 @@ export class Cursor {
   }
 
   label({ name, color }: ElementUser): this {
-    this.element.ariaLabel = name;
+    this.element.setAttribute("aria-label", name);
     this.element.style.setProperty("--presence-user-color", color);
     setText(this.#name, name);
     return this;

@@ -20,7 +20,11 @@ const STYLES = `
   .layer { position: absolute; inset: 0; z-index: 10; overflow: clip; container-type: size; pointer-events: none; user-select: none }
   ${CURSOR_STYLES}`;
 
-/** `<presence-cursors>` shows the pointers of a topic's other users over its content. With `join`, it shares this user's. */
+/**
+ * `<presence-cursors>` shows the pointers of a topic's other users over its content. With `join`, it shares this user's.
+ * @tag presence-cursors
+ * @slot - The content that users point at.
+ */
 export class PresenceCursorsElement extends TopicElement {
   readonly #layer = createPart("layer");
   readonly #cursors = new Map<string, Cursor>();

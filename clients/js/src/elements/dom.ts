@@ -13,9 +13,26 @@ export function styleSheetOf(css: string): CSSStyleSheet {
 /** Creates a span that a page can style with `::part(name)`, and our own styles with `.name`. */
 export function createPart(name: string, attributes: Record<string, string> = {}, ...children: Node[]): HTMLElement {
   const part = document.createElement("span");
-  Object.entries({ part: name, class: name, ...attributes }).forEach(([attribute, value]) => part.setAttribute(attribute, value));
+  setAttributes(part, { part: name, class: name, ...attributes });
   part.append(...children);
   return part;
+}
+
+/** Removes those that are undefined. Firefox 115 has no properties for ARIA attributes. */
+export function setAttributes(element: Element, attributes: Record<string, string | undefined>): void {
+  for (const [name, value] of Object.entries(attributes)) {
+    if (value === undefined) {
+      element.removeAttribute(name);
+    } else {
+      element.setAttribute(name, value);
+    }
+  }
+}
+
+/** Keeps an event from also activating a link, a table row or a dialog around the element. */
+export function consume(event: Event): void {
+  event.preventDefault();
+  event.stopPropagation();
 }
 
 /** Leaves an equal text alone, because a screen reader would announce it again. */

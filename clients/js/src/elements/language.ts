@@ -1,5 +1,8 @@
 const RIGHT_TO_LEFT = /[\p{sc=Arabic}\p{sc=Hebrew}\p{sc=Syriac}\p{sc=Thaana}\p{sc=Nko}\p{sc=Adlam}]/u;
 const ALPHABETIC = /^[\d\p{Cased}\p{sc=Arabic}\p{sc=Hebrew}]/u;
+
+// Approximates a grapheme for Firefox before 125: a flag, or a character with its marks, skin tone and joined emoji.
+const CHARACTER = /^(\p{RI}{2}|.)(\p{M}|\p{EMod}|\u200d.)*/su;
 const UNITS = [["year", 31_536_000], ["month", 2_628_000], ["day", 86_400], ["hour", 3600], ["minute", 60]] as const;
 
 /** The language of the nearest `lang` attribute. Without a valid one, it is that of the default strings. */
@@ -37,4 +40,5 @@ export function initialsOf(name: string, locale: string): string {
   return ALPHABETIC.test(first) && ALPHABETIC.test(last) ? `${first}${RIGHT_TO_LEFT.test(first) ? "\u200c" : ""}${last}` : first;
 }
 
-const firstCharacterOf = (word: string): string => new Intl.Segmenter().segment(word).containing(0)!.segment;
+const firstCharacterOf = (word: string): string =>
+  Intl.Segmenter ? new Intl.Segmenter().segment(word).containing(0)!.segment : CHARACTER.exec(word)![0];

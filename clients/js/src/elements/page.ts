@@ -2,8 +2,10 @@ import { coalesce } from "../common/coalesce.js";
 import { Log } from "../common/log.js";
 import type { TopicMessage } from "../common/types.js";
 import { Connector } from "./connector.js";
+import { IdleWatchers } from "./idle-watchers.js";
 import { Reader } from "./reader.js";
 import { type Settings, toSettings } from "./settings.js";
+import type { SharedConnection } from "./shared-connection.js";
 import type { ElementOptions } from "./types.js";
 import { Viewport } from "./viewport.js";
 
@@ -18,6 +20,7 @@ export interface Membership {
   topic: string;
   join: boolean;
   meta: object | undefined;
+  idleAfterSeconds: number | undefined;
 }
 
 /** What an element's attributes mean for the page. */
@@ -31,7 +34,7 @@ export interface Declaration {
 /** An element with valid attributes. */
 export interface Participant extends Declaration {
   /** @param reader Undefined if the element has to wait. */
-  update(reader: Reader | undefined, connectionError: Error | undefined): void;
+  update(reader: Reader | undefined, connection: SharedConnection | undefined, connectionError: Error | undefined): void;
   receive(message: TopicMessage): void;
 }
 
@@ -43,6 +46,7 @@ class Page {
   readonly scheduleUpdate: () => void = coalesce(() => this.#update());
   readonly #updateAfterTimers = coalesce(this.scheduleUpdate, run => setTimeout(run));
   readonly #viewport = new Viewport(this.scheduleUpdate);
+  readonly #idle = new IdleWatchers(this.scheduleUpdate);
   readonly #connector = new Connector({
     changed: this.scheduleUpdate,
     received: (topic, message) => this.#participants.forEach(each => each.membership?.topic === topic && each.receive(message)),
@@ -99,13 +103,17 @@ class Page {
       this.#connector.release();
     }
 
+    if (this.#departed.size === 0) {
+      this.#idle.keepOnly(Array.from(this.#participants.values(), ({ membership }) => membership?.idleAfterSeconds));
+    }
+
     const readers = [...this.#readers.values(), ...this.#departed];
     this.#connector.current?.keepOnly(new Set(readers.flatMap(reader => [...reader.requestIds])));
   }
 
   #updateElements(): void {
     const memberships = [...this.#participants.values()].flatMap(({ membership }) => membership ?? []);
-    const metas = mergeMetas(memberships);
+    const metas = mergeMetas(memberships, this.#idle);
     this.#chooseUser(this.#arrivals.splice(0));
     const connection = this.#connector.connect(this.settings, this.defaultUrl, this.#user);
     const error = connection?.error;
@@ -122,7 +130,7 @@ class Page {
         reader?.join(membership.topic, metas.get(membership.topic));
       }
 
-      this.log.guard(() => participant.update(reader, error));
+      this.log.guard(() => participant.update(reader, connection, error));
     }
   }
 
@@ -148,9 +156,16 @@ class Page {
 }
 
 /** A connection has one presence in a topic, however many elements join it. */
-function mergeMetas(memberships: readonly Membership[]): Map<string, object> {
-  const metas = new Map<string, object>();
+function mergeMetas(memberships: readonly Membership[], watchers: IdleWatchers): Map<string, object> {
+  const metas = new Map<string, { idle?: unknown }>();
   memberships.forEach(({ topic, join, meta }) => join && meta && metas.set(topic, { ...metas.get(topic), ...meta }));
+  for (const { topic, join, idleAfterSeconds } of memberships) {
+    if (join && idleAfterSeconds) {
+      const meta = metas.get(topic);
+      metas.set(topic, { ...meta, idle: watchers.isIdleAfter(idleAfterSeconds) || Boolean(meta?.idle) });
+    }
+  }
+
   return metas;
 }
 

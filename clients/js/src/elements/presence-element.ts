@@ -1,32 +1,41 @@
 import { coalesce } from "../common/coalesce.js";
 import type { TopicMessage } from "../common/types.js";
 import { styleSheetOf } from "./dom.js";
+import { DrawingHold } from "./drawing-hold.js";
 import { localeOf } from "./language.js";
 import { type Declaration, page } from "./page.js";
 import type { Reader } from "./reader.js";
+import type { SharedConnection } from "./shared-connection.js";
 import type { ElementState, ElementUser, PresenceChange } from "./types.js";
 
 /** What an active element shows. @internal */
-export type Content = Omit<PresenceChange, "state" | "error">;
+export interface Content extends Omit<PresenceChange, "state" | "error"> {
+  /** Whatever else the drawing depends on. A change of its JSON causes a render, but no event. */
+  unreported?: unknown;
+}
 
 const LOADING: PresenceChange = { state: "loading", error: undefined, users: [], count: 0 };
-const ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "max", "exclude-self", "for", "viewer"];
+const ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "idle-after", "max", "exclude-self", "for", "viewer"];
 const STYLES = ":host([hidden]) { display: none } * { box-sizing: border-box }";
 
 // Lets a server import the elements while it renders a page.
 const Base: typeof HTMLElement = globalThis.HTMLElement ?? Object;
 
-/** What all presence elements have. They never change their own attributes or children, which a morph or a framework would undo. */
+/**
+ * What all presence elements have. They never change their own attributes or children, which a morph or a framework would undo.
+ * @fires {CustomEvent<PresenceChange>} presence-change - The state or the users have changed.
+ */
 export abstract class PresenceElement extends Base {
-  static readonly observedAttributes: readonly string[] = [...ALL_ATTRIBUTES, "lang"];
+  static readonly observedAttributes: readonly string[] = [...ALL_ATTRIBUTES, "lang", "hidden"];
 
   /** @internal */
   protected readonly root: ShadowRoot = this.attachShadow({ mode: "open" });
   readonly #states = CSS.supports("selector(:state(active))") ? (this.attachInternals().states as unknown as Set<string>) : undefined;
   readonly #attributes: readonly string[];
+  readonly #hold = new DrawingHold(page.scheduleUpdate);
   #shown = LOADING;
   #shownJson = toJson(LOADING);
-  #renderedWith: { settings?: object; locale?: string } = {};
+  #renderedWith: { settings?: object; json?: string } = {};
 
   /** @internal */
   constructor(styles: string, attributes: readonly string[]) {
@@ -123,7 +132,7 @@ export abstract class PresenceElement extends Base {
     try {
       this.#rejectUnsupportedAttributes();
       const declared = this.readAttributes();
-      page.put(this, { ...declared, update: (reader, error) => this.#update(reader, error), receive: message => this.receive(message) });
+      page.put(this, { ...declared, update: this.#update.bind(this), receive: message => this.receive(message) });
     } catch (error) {
       page.remove(this);
       page.log.errorOnce(error as Error);
@@ -138,18 +147,18 @@ export abstract class PresenceElement extends Base {
     }
   }
 
-  #update(reader: Reader | undefined, connectionError: PresenceChange["error"]): void {
+  #update(reader: Reader | undefined, connection: SharedConnection | undefined, connectionError: PresenceChange["error"]): void {
     const content = reader && this.read(reader);
     const error = connectionError ?? reader?.error;
     if (error) {
       const isDenied = !connectionError || ["Unauthenticated", "Forbidden", "Banned"].includes(connectionError.code ?? "");
-      this.#show({ ...LOADING, state: isDenied ? "rejected" : "disconnected", error });
+      this.#show({ ...LOADING, state: isDenied ? "rejected" : "disconnected", error }, connection);
     } else {
-      this.#show(content && !reader.isLoading ? { ...content, state: "active", error } : LOADING);
+      this.#show(content && !reader.isLoading ? { ...content, state: "active", error } : LOADING, connection);
     }
   }
 
-  #show(next: PresenceChange): void {
+  #show({ unreported, ...next }: PresenceChange & Content, connection?: SharedConnection): void {
     const [json, locale] = [toJson(next), localeOf(this)];
     const hasChanged = json !== this.#shownJson;
     if (next.state !== this.state) {
@@ -158,8 +167,10 @@ export abstract class PresenceElement extends Base {
     }
 
     [this.#shown, this.#shownJson] = [next, json];
-    if (hasChanged || locale !== this.#renderedWith.locale || page.settings !== this.#renderedWith.settings) {
-      this.#renderedWith = { locale, settings: page.settings };
+    const isHeld = this.#hold.update(next.state, connection, JSON.stringify([this.getAttribute("topic"), this.user]));
+    const inputs = { json: json + JSON.stringify([locale, unreported]), settings: page.settings };
+    if (!isHeld && (hasChanged || inputs.json !== this.#renderedWith.json || inputs.settings !== this.#renderedWith.settings)) {
+      this.#renderedWith = inputs;
       page.log.guard(() => this.render(next, locale));
     }
 

@@ -10,15 +10,27 @@ const COLORS = [
 /** Reads what to show from the enricher's fields, and otherwise from the metas. Any of them can have the wrong type. */
 export function toElementUser(user: PresenceUser): ElementUser {
   const { key, metas } = user;
-  const valuesOf = (field: string) => (isText(user[field]) ? [user[field]] : metas.map(meta => meta[field]).filter(isText));
+  const status = statusOf(user);
   return {
     key,
-    name: toLabel(valuesOf("name")[0] ?? "") || toLabel(key) || "?",
-    avatar: allowedUrlOf(valuesOf("avatar")[0]),
-    activities: [...new Set(valuesOf("activity").map(toLabel))].filter(isText).sort(),
+    name: toLabel(valuesOf(user, "name")[0] ?? "") || toLabel(key) || "?",
+    avatar: allowedUrlOf(valuesOf(user, "avatar")[0]),
+    activities: activitiesOf(user),
     color: colorOf(key),
     metas,
+    ...(status && { status }),
   };
+}
+
+export const activitiesOf = (user: PresenceUser): string[] => [...new Set(valuesOf(user, "activity").map(toLabel))].filter(isText).sort();
+
+const valuesOf = (user: PresenceUser, field: string): string[] =>
+  isText(user[field]) ? [user[field]] : user.metas.map(meta => meta[field]).filter(isText);
+
+function statusOf(user: PresenceUser): ElementUser["status"] {
+  const isBusy = user.doNotDisturb ?? user.metas.some(meta => meta.doNotDisturb);
+  const isAway = user.idle ?? (user.metas.length > 0 && user.metas.every(meta => meta.idle));
+  return isBusy ? "busy" : isAway ? "away" : undefined;
 }
 
 const isText = (value: unknown): value is string => typeof value === "string" && value.trim() !== "";
@@ -32,13 +44,22 @@ function colorOf(key: string): string {
   return COLORS[((hash ^ (hash >>> 16)) >>> 0) % COLORS.length]!;
 }
 
+function tryParseUrl(text: string): URL | undefined {
+  try {
+    return new URL(text, document.baseURI);
+  } catch {
+    return undefined;
+  }
+}
+
 /** A picture's host learns who is looking, so a user must not be able to choose any host. */
 function allowedUrlOf(text: string | undefined): string | undefined {
-  if (text === undefined || !URL.canParse(text, document.baseURI)) {
+  const url = text && tryParseUrl(text);
+  if (!url) {
     return undefined;
   }
 
-  const { href, origin, protocol } = new URL(text, document.baseURI);
+  const { href, origin, protocol } = url;
   if (origin !== "null" && [location.origin, ...page.settings.imageOrigins].some(allowed => allowed === origin || allowed === "*")) {
     return href;
   }

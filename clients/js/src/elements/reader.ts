@@ -1,9 +1,17 @@
 import { RefusedError } from "../common/refused-error.js";
-import type { PresenceUser } from "../common/types.js";
+import type { PageRange, PresenceUser } from "../common/types.js";
+import { policyOf } from "../connections/error-policy.js";
 import type { ViewRequest } from "../store/hook-views.js";
 import type { HookRequest } from "../store/shared-topic.js";
 import type { CountsView, KeysView, PageView, View } from "../views.js";
 import type { SharedConnection, SharedRequest } from "./shared-connection.js";
+
+// The server's limit.
+export const PREVIEW_MAX = 10;
+const NEXT_USERS = 20;
+
+// Each costs a call, and one of the connection's 100 views.
+const NEXT_PAGES_MAX = 10;
 
 /** The first users of a topic, and the number of all. */
 export interface FirstUsers {
@@ -16,13 +24,14 @@ export interface FirstUsers {
  * valid only if the reader ends up without `isLoading` and `error`.
  */
 export class Reader {
-  readonly requestIds = new Set<string>();
+  readonly requestIds: Set<string>;
   isLoading = false;
-  error: Error | undefined;
+  error: RefusedError | undefined;
   readonly #connection: SharedConnection;
   readonly #user: string | undefined;
 
-  constructor(connection: SharedConnection, user: string | undefined) {
+  constructor(connection: SharedConnection, user: string | undefined, requestIds = new Set<string>()) {
+    this.requestIds = requestIds;
     this.#connection = connection;
     this.#user = user;
   }
@@ -72,6 +81,45 @@ export class Reader {
     return { users: summary?.users ?? [], count: summary?.keys ?? 0 };
   }
 
+  /** Appends the users who follow, once they have arrived. Returns undefined if the server does not allow them. */
+  withNextUsers(topic: string, first: readonly PresenceUser[]): readonly PresenceUser[] | undefined {
+    const { overflowing, hasReachedLimit } = this.#connection;
+    const id = `${first.length} ${topic}`;
+    this.#request(["overflowing", id], () => {
+      overflowing.add(id);
+      return () => overflowing.delete(id);
+    });
+    return this.ifAllowed(["next", id], next => {
+      const hasOwnView = [...overflowing].indexOf(id) < NEXT_PAGES_MAX;
+      if (hasReachedLimit || (!hasOwnView && first.length >= PREVIEW_MAX)) {
+        return first;
+      }
+
+      // The two views are not updated together, so a user can be in both.
+      const users = hasOwnView ? next.#pageAfter(topic, first.length) : next.preview(topic, PREVIEW_MAX).users;
+      return next.isLoading ? first : [...first, ...users.filter(user => !first.some(({ key }) => key === user.key))];
+    });
+  }
+
+  /** The rows of the open list. Neither their delay nor their error changes the element's state. */
+  range(topic: string, range: PageRange, listId: number): PageView | undefined {
+    return this.#view<PageView>({ kind: "page", topic, range, hookId: `list ${listId}` })[1];
+  }
+
+  /** Reads data that the element can do without. Once the server has denied it, returns undefined until the next connection. */
+  ifAllowed<T>(identity: readonly string[], read: (reader: Reader) => T): T | undefined {
+    const { session } = this.#connection.client.reconciler;
+    const access = this.keep<{ deniedOn?: object }>(identity, () => ({}));
+    const reader = new Reader(this.#connection, this.#user, this.requestIds);
+    const result = session && session === access.deniedOn ? undefined : read(reader);
+    if (session && reader.error && reader.error.code !== "LimitExceeded" && policyOf(reader.error) !== "temporary") {
+      access.deniedOn = session;
+      this.#connection.observer.changed();
+    }
+
+    return result;
+  }
+
   /** Returns null if the user is not listed, and undefined until that is known. The element does not wait for it. */
   find(topic: string, key: string): PresenceUser | null | undefined {
     const [, view] = this.#view<KeysView>({ kind: "keys", topic, names: [key] });
@@ -92,6 +140,18 @@ export class Reader {
     const isWaiting = !this.#isAnswered(key) || (request.isCurrent && reconciler.isRestoring);
     this.#record(request, isServed && friends.subscription.hasState, isServed || isWaiting ? undefined : friends.error);
     return { isOnline: store.isOnline(key), lastSeen: store.lastSeen?.get(key) };
+  }
+
+  #pageAfter(topic: string, offset: number): readonly PresenceUser[] {
+    const [request, view] = this.#view<PageView>({ kind: "page", topic, range: { offset, limit: NEXT_USERS }, hookId: `after ${offset}` });
+    this.#record(request, view?.status === "active", view?.error);
+
+    // A rejection is expected, and the client logs none that has a listener.
+    if (view) {
+      request.kept ??= view.addListener("status", this.#connection.observer.changed);
+    }
+
+    return view?.users ?? [];
   }
 
   #lookUpOwnKey(name: string, listed: readonly PresenceUser[]): string | null | undefined {
@@ -127,8 +187,14 @@ export class Reader {
   }
 
   #view<TView extends View>(wanted: ViewRequest): [SharedRequest, TView | undefined] {
-    const { store } = this.#connection;
-    return [this.#request(wanted, () => store.addView(wanted)), store.views.get(wanted) as TView | undefined];
+    const { store, observer, hasReachedLimit } = this.#connection;
+    const view = store.views.get(wanted) as TView | undefined;
+    if (view?.error?.code === "LimitExceeded" && !hasReachedLimit) {
+      this.#connection.hasReachedLimit = true;
+      observer.changed();
+    }
+
+    return [this.#request(wanted, () => store.addView(wanted)), view];
   }
 
   #request(identity: object, add: () => () => void, version?: string): SharedRequest {
@@ -138,7 +204,7 @@ export class Reader {
   }
 
   /** A shared view is pending whenever another element is added to it, so a request stays current until an error or a disconnect. */
-  #record(request: SharedRequest, isActive: boolean | undefined, error: Error | undefined): void {
+  #record(request: SharedRequest, isActive: boolean | undefined, error: RefusedError | undefined): void {
     request.isCurrent = this.#connection.isOpen && !error && (isActive || request.isCurrent);
     this.isLoading ||= !request.isCurrent;
     this.error ??= error;

@@ -2,12 +2,17 @@ import { describeUnknown } from "../common/options.js";
 import { requireArray } from "../views.js";
 import type { ElementOptions, ElementStrings } from "./types.js";
 
-const ENGLISH: ElementStrings = {
+const ENGLISH: Required<ElementStrings> = {
   avatars: "Users here",
   activity: (name, activities) => `${name} is ${activities}`,
+  withStatus: (label, status) => `${label} (${status})`,
   more: number => `+${number}`,
   moreLabel: number => `${number} more`,
+  moreActivity: (label, activities) => `${label}: ${activities}`,
+  listFailed: "Could not load more users",
   online: "Online",
+  away: "Away",
+  busy: "Busy",
   offline: "Offline",
   lastSeen: ago => `Last seen ${ago}`,
   justSeen: "Last seen just now",
@@ -19,16 +24,18 @@ const ENGLISH: ElementStrings = {
 export interface Settings extends ElementOptions {
   url: string | undefined;
   imageOrigins: readonly string[];
-  strings: ElementStrings;
+  strings: Required<ElementStrings>;
 }
 
-export function toSettings({ url, getToken, client, imageOrigins = [], strings = {}, ...others }: ElementOptions): Settings {
-  const unknown = describeUnknown(others, "url, getToken, client, imageOrigins or strings");
+export function toSettings({ url, getToken, negotiate, client, imageOrigins = [], strings = {}, ...others }: ElementOptions): Settings {
+  const unknown = describeUnknown(others, "url, getToken, negotiate, client, imageOrigins or strings");
   check(!unknown, unknown);
   check(url === undefined || url instanceof URL || (typeof url === "string" && url), `Invalid url '${url}'. Expected the hub's URL.`);
   check(!getToken || typeof getToken === "function", `Invalid getToken (${typeof getToken}). Expected a function that returns the token.`);
   check(!client || client.reconciler, "Invalid client. Expected a PresenceClient.");
   check(!client || !(url || getToken), "The client option cannot be combined with url or getToken. Pass them to your PresenceClient.");
+  check(typeof (negotiate ?? false) === "boolean", `Invalid negotiate (${typeof negotiate}). Expected true or false.`);
+  check(!client || !negotiate, "The client option cannot be combined with negotiate. Pass a HubConnection to your PresenceClient.");
   requireArray("imageOrigins", imageOrigins);
   for (const [name, value] of Object.entries(strings)) {
     const expected = typeof ENGLISH[name as keyof ElementStrings];
@@ -36,7 +43,8 @@ export function toSettings({ url, getToken, client, imageOrigins = [], strings =
     check(typeof value === expected, `Invalid strings.${name} (${typeof value}). Expected a ${expected}.`);
   }
 
-  return { url: url?.toString(), getToken, client, imageOrigins: imageOrigins.map(toOrigin), strings: { ...ENGLISH, ...strings } };
+  const connection = { url: url?.toString(), getToken, negotiate, client };
+  return { ...connection, imageOrigins: imageOrigins.map(toOrigin), strings: { ...ENGLISH, ...strings } };
 }
 
 function toOrigin(text: string): string {

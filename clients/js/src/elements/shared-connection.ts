@@ -28,6 +28,12 @@ export class SharedConnection {
   readonly client: PresenceClient;
   readonly store: PresenceStore;
   readonly observer: Observer;
+
+  /** The avatars that have more users than they show, oldest first. See `Reader.withNextUsers`. */
+  readonly overflowing = new Set<string>();
+
+  /** Whether a view has exceeded a limit of the server. Optional views then give way. */
+  hasReachedLimit = false;
   readonly #closeStore: () => void;
   readonly #requests = new Map<string, SharedRequest>();
   #ownUserId: OwnUserId | undefined;

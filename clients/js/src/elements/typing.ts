@@ -23,8 +23,8 @@ const STYLES = `
   .text { unicode-bidi: plaintext; overflow-wrap: anywhere }
   .dots { margin-inline-end: .25em; white-space: nowrap }
   .dot {
-    display: inline-block; width: round(.33em, 1px); aspect-ratio: 1; margin-inline-end: round(.2em, 1px); vertical-align: middle;
-    border-radius: 50%; background: currentColor; opacity: .4;
+    display: inline-block; aspect-ratio: 1; vertical-align: middle; border-radius: 50%; background: currentColor; opacity: .4;
+    width: .33em; width: round(.33em, 1px); margin-inline-end: .2em; margin-inline-end: round(.2em, 1px);
   }
   @media (prefers-reduced-motion: no-preference) {
     .dot { animation: pulse 1.2s infinite }
@@ -33,7 +33,10 @@ const STYLES = `
   }
   @keyframes pulse { 25% { opacity: 1; translate: 0 -.15em } 50% { opacity: .4; translate: 0 } }`;
 
-/** `<presence-typing>` shows which other users of a topic are typing, and reports the typing in one input. */
+/**
+ * `<presence-typing>` shows which other users of a topic are typing, and reports the typing in one input.
+ * @tag presence-typing
+ */
 export class PresenceTypingElement extends TopicElement {
   readonly #dots = createPart("dots", { hidden: "" }, createPart("dot"), createPart("dot"), createPart("dot"));
   readonly #text = createPart("text", { role: "status" });

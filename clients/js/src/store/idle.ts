@@ -2,8 +2,11 @@ import { TIMER_MAX_MS } from "../common/deadline.js";
 
 const INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel"];
 
-/** Reports whether the page has had no user input for `timeoutMs`, now and after each change. Returns a function that stops this. */
-export function watchIdle(timeoutMs: number, report: (isIdle: boolean) => void): () => void {
+/**
+ * Reports whether the page has had no user input for `timeoutMs`, now and after each change. Returns a function that stops this.
+ * @param hiddenMs If set, a page that has been hidden for this long is idle too, and showing it counts as input.
+ */
+export function watchIdle(timeoutMs: number, report: (isIdle: boolean) => void, hiddenMs?: number): () => void {
   // Without a DOM, as in React Native, input cannot be seen, so the user never counts as idle.
   if (typeof addEventListener !== "function") {
     return () => {};
@@ -11,9 +14,11 @@ export function watchIdle(timeoutMs: number, report: (isIdle: boolean) => void):
 
   // Uses Date.now(), because performance.now() pauses while most devices sleep.
   let lastInputAt = Date.now();
+  let hiddenDeadline = Infinity;
   let timer: ReturnType<typeof setTimeout> | undefined;
   const check = () => {
-    const remainingMs = lastInputAt + timeoutMs - Date.now();
+    const remainingMs = Math.min(lastInputAt + timeoutMs, hiddenDeadline) - Date.now();
+    clearTimeout(timer);
     timer = remainingMs > 0 ? setTimeout(check, Math.min(remainingMs, TIMER_MAX_MS)) : undefined;
     report(timer === undefined);
   };
@@ -28,7 +33,19 @@ export function watchIdle(timeoutMs: number, report: (isIdle: boolean) => void):
   const listening = new AbortController();
   INPUT_EVENTS.forEach(event => addEventListener(event, onInput, { capture: true, passive: true, signal: listening.signal }));
   addEventListener("focus", onInput, { signal: listening.signal });
-  check();
+  if (hiddenMs !== undefined) {
+    const onVisibilityChange = () => {
+      const isHidden = document.visibilityState === "hidden";
+      hiddenDeadline = isHidden ? Date.now() + hiddenMs : Infinity;
+      lastInputAt = isHidden ? lastInputAt : Date.now();
+      check();
+    };
+    document.addEventListener("visibilitychange", onVisibilityChange, { signal: listening.signal });
+    onVisibilityChange();
+  } else {
+    check();
+  }
+
   return () => {
     listening.abort();
     clearTimeout(timer);
