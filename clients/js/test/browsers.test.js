@@ -10,7 +10,7 @@ import { transformSync } from "esbuild";
 const OPTIONAL = ["Intl.Segmenter", "forced-color-adjust", "lh", "round", "state", "togglePopover", "user-select"];
 
 // Our own code, which only has the name of a new feature.
-const UNRELATED = ["closedBy", "if", "isActive", "setStatus"];
+const UNRELATED = ["closedBy", "isActive", "setStatus"];
 
 const read = path => readFileSync(new URL(`../../../${path}`, import.meta.url), "utf8");
 const bundle = read("PresenceTracker.SignalR/wwwroot/presence-tracker-client/elements.js");
@@ -46,7 +46,9 @@ function unsupportedIn(text) {
     // Single words are too often the names of our own members.
     ...tooNew(namesOf(/\.([a-z]+[A-Z]\w*)/g), members),
     ...tooNew(namesOf(/\s([a-z-]+): [^;}\n]+(?=;| })/g), childrenOf(css.properties)),
-    ...tooNew(namesOf(/ ([a-z-]+)\(/g), descendantsOf(css.types)),
+
+    // Shorter names are those of minified functions.
+    ...tooNew(namesOf(/ ([a-z-]{3,})\(/g), descendantsOf(css.types)),
     ...tooNew(namesOf(/\d([a-z]+)[ ;)]/g), childrenOf(css.types.length)),
     ...tooNew(namesOf(/:([a-z-]+)[ (]/g), childrenOf(css.selectors)),
     ...tooNew(namesOf(/@([a-z-]+)/g), childrenOf(css["at-rules"])),
