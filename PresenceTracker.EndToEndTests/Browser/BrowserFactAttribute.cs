@@ -23,3 +23,15 @@ internal sealed class BrowserAndNpmFactAttribute : BrowserFactAttribute
 {
     public BrowserAndNpmFactAttribute() => Skip ??= new NodeFactAttribute().Skip;
 }
+
+/// <summary>Like <see cref="BrowserFactAttribute"/>, for a theory and any browser.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+internal sealed class BrowserTheoryAttribute : TheoryAttribute
+{
+    /// <param name="driver">The path of the browser's driver; null for Chromium.</param>
+    public BrowserTheoryAttribute(string? driver = null)
+    {
+        if (!File.Exists(Path.Combine(Repository.Root, driver ??= Chromium.Path)) && !ContinuousIntegration.IsOn)
+            Skip = $"There is no {driver}. Run .ci/long Browser to install it.";
+    }
+}

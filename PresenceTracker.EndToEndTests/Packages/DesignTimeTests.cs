@@ -32,7 +32,7 @@ public sealed class DesignTimeTests
 
         await application.BuildAsync();
 
-        Assert.Contains("/api/topics", await File.ReadAllTextAsync(Path.Combine(application.Folder, "obj", "App.json")));
+        Assert.Contains("/api/topics", await File.ReadAllTextAsync(Path.Combine(application.Folder, "obj", "Site.json")));
         Assert.False(File.Exists(store));
         Assert.False(taken.Pending());
     }

@@ -15,7 +15,7 @@ internal sealed class TemplateApplication : IDisposable
         var application = new TemplateApplication();
         await ConsoleProcess.ExecuteAsync(
             "dotnet",
-            ["new", .. template, "--no-https", "--no-restore", "-n", "App", "-o", application.Folder]
+            ["new", .. template, "--no-https", "--no-restore", "-n", "Site", "-o", application.Folder]
         );
         foreach (var name in (string[])["PresenceTracker", "PresenceTracker.Protocol", "PresenceTracker.SignalR", "Akka"])
             application.AddItem($"""<Reference Include="{name}" HintPath="{Path.Combine(AppContext.BaseDirectory, name)}.dll" />""");
@@ -25,7 +25,7 @@ internal sealed class TemplateApplication : IDisposable
         return application;
     }
 
-    public void AddItem(string item) => InsertBefore("App.csproj", "</Project>", $"<ItemGroup>{item}</ItemGroup>");
+    public void AddItem(string item) => InsertBefore("Site.csproj", "</Project>", $"<ItemGroup>{item}</ItemGroup>");
 
     /// <summary>Pastes an example into <c>Program.cs</c>, each part where a reader would put it.</summary>
     public void Paste(string example)
@@ -44,11 +44,17 @@ internal sealed class TemplateApplication : IDisposable
         ConsoleProcess.ExecuteAsync("dotnet", "build", Folder, "-nodeReuse:false", "-p:NuGetAudit=false", "-p:RunAnalyzers=false");
 
     public ConsoleProcess Start(params string[] arguments) =>
-        new(Path.Combine(Folder, "bin", "Debug", "net10.0", "App.dll"), ["--contentRoot", Folder, .. arguments]);
+        new(Path.Combine(Folder, "bin", "Debug", "net10.0", "Site.dll"), ["--contentRoot", Folder, .. arguments]);
 
     public void Dispose() => _folder.Dispose();
 
-    private void InsertBefore(string file, string marker, string added)
+    public void Write(string file, string text)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(Path.Combine(Folder, file))!);
+        _folder.Write(file, text);
+    }
+
+    public void InsertBefore(string file, string marker, string added)
     {
         var text = File.ReadAllText(Path.Combine(Folder, file));
         _folder.Write(file, text.Insert(text.IndexOf(marker, StringComparison.Ordinal), added + "\n"));

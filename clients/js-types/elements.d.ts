@@ -40,7 +40,9 @@ declare module "react" {
                 max?: number | string;
                 "exclude-self"?: boolean;
             };
-            "presence-cursors": PresenceElementProps<PresenceCursorsElement> & TopicProps;
+            "presence-cursors": PresenceElementProps<PresenceCursorsElement> & TopicProps & {
+                anchored?: boolean | undefined;
+            };
             "presence-status": PresenceElementProps<PresenceStatusElement> & Partial<TopicProps> & {
                 user: string;
                 viewer?: string;

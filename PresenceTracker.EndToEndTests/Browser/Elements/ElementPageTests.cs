@@ -11,7 +11,10 @@ public sealed class ElementPageTests(Chromium chromium) : ElementTest(chromium)
     private const string Typing = "presence-typing";
     private const string Joined = """<presence-avatars topic="room" user="ann" join></presence-avatars>""";
 
-    private static readonly string[] Examples = [.. Example.In("docs/reference/elements.md").Select(example => example.Text)];
+    private static readonly string[] Examples =
+    [
+        .. Example.In("docs/reference/elements.md").Where(example => example.Language != "csharp").Select(example => example.Text),
+    ];
 
     [BrowserAndNpmFact]
     public async Task All_elements_work_under_a_strict_policy_and_pass_axe()

@@ -833,8 +833,8 @@ var Reader = class Reader {
     });
   }
   /** The rows of the open list. Neither their delay nor their error changes the element's state. */
-  range(topic, range, listId) {
-    return this.#view({ kind: "page", topic, range, hookId: `list ${listId}` })[1];
+  range(topic, range2, listId) {
+    return this.#view({ kind: "page", topic, range: range2, hookId: `list ${listId}` })[1];
   }
   /** Reads data that the element can do without. Once the server has denied it, returns undefined until the next connection. */
   ifAllowed(identity, read) {
@@ -1428,7 +1428,7 @@ var DrawingHold = class {
 
 // src/elements/presence-element.ts
 var LOADING2 = { state: "loading", error: void 0, users: [], count: 0 };
-var ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "idle-after", "max", "exclude-self", "for", "viewer"];
+var ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "idle-after", "max", "exclude-self", "for", "viewer", "anchored"];
 var STYLES = ":host([hidden]) { display: none } * { box-sizing: border-box }";
 var Base = globalThis.HTMLElement ?? Object;
 var PresenceElement = class extends Base {
@@ -1632,8 +1632,8 @@ var UserList = class {
   #notice = createPart("notice", { role: "alert" });
   #popup = createPart("popup", { role: "dialog" }, this.#rows, this.#notice);
   #overlay = new Overlay(this.#popup, "below");
-  #follower = new ScrollFollower(this.#popup, ROW_PX, (range) => {
-    this.#range = range;
+  #follower = new ScrollFollower(this.#popup, ROW_PX, (range2) => {
+    this.#range = range2;
     page.scheduleUpdate();
   });
   #button;
@@ -1854,6 +1854,256 @@ var PresenceAvatarsElement = class extends TopicElement {
   }
 };
 
+// src/elements/cursors.ts
+import { coalesce as coalesce4 } from "./index.js";
+
+// src/elements/characters.ts
+var cache = /* @__PURE__ */ new WeakMap();
+var range;
+function boxesOf(text, first, last = first) {
+  const { [first]: start, [last]: end } = charactersOf(text);
+  if (!start || !end) {
+    return [];
+  }
+  range ??= new Range();
+  range.setStart(text, start.index);
+  range.setEnd(text, end.index + end[0].length);
+  return Array.from(range.getClientRects()).filter((box) => box.width > 0);
+}
+function distanceTo(text, x, y, first = 0, last = charactersOf(text).length - 1) {
+  return boxesOf(text, first, last).map(({ left, right, top, bottom }) => Math.hypot(Math.max(left - x, 0, x - right), Math.max(top - y, 0, y - bottom))).reduce((least, distance) => Math.min(least, distance), Infinity);
+}
+function nearestCharacter(text, x, y) {
+  let [first, last] = [0, charactersOf(text).length - 1];
+  while (first < last) {
+    const middle = first + last >> 1;
+    const isInFirstHalf = distanceTo(text, x, y, first, middle) <= distanceTo(text, x, y, middle + 1, last);
+    [first, last] = isInFirstHalf ? [first, middle] : [middle + 1, last];
+  }
+  return first;
+}
+function charactersOf(text) {
+  const { data } = text;
+  if (cache.get(text)?.data !== data) {
+    cache.set(text, { data, characters: [...data.matchAll(/\p{N}+|\S\p{M}*/gu)] });
+  }
+  return cache.get(text).characters;
+}
+
+// src/elements/time-budget.ts
+var BURST_MS = 20;
+var WAIT_MAX_MS = 1e3;
+var TimeBudget = class {
+  #share;
+  #resumesAt = 0;
+  constructor(share) {
+    this.#share = share;
+  }
+  get isAvailable() {
+    return performance.now() >= this.#resumesAt;
+  }
+  spend(work) {
+    const start = performance.now();
+    work();
+    const resumesAt = Math.max(this.#resumesAt, start - BURST_MS) + (performance.now() - start) / this.#share;
+    this.#resumesAt = Math.min(resumesAt, start + WAIT_MAX_MS);
+  }
+};
+
+// src/elements/content-index.ts
+var BUTTONS = "button, [role=button], input:is([type=button], [type=submit], [type=reset])";
+var CONTROLS = `${BUTTONS}, input, select, textarea`;
+var OPAQUE = /^(canvas|img|svg|video|script|style|noscript|presence-(avatars|status|typing))$/;
+var LABELS = ["name", "aria-label", "alt", "placeholder", "title"];
+var RECORD = "data-presence-anchor";
+var AGE_MAX_MS = 5e3;
+var contains = (outer, { start }) => !!outer && outer.start <= start && start < outer.end;
+var pathOf = (entry) => entry ? [entry, ...pathOf(entry.parent)] : [];
+var closest = (entry, selector) => pathOf(entry).find(({ node }) => node instanceof Element && node.matches(selector));
+var ContentIndex = class {
+  /** In document order, starting with the root. */
+  entries = [];
+  #root;
+  #byNode = /* @__PURE__ */ new Map();
+  #byChecksum = /* @__PURE__ */ new Map();
+  #budget = new TimeBudget(0.02);
+  #hasChanged = false;
+  #builtAt = -Infinity;
+  #observer = new MutationObserver(() => {
+    this.#hasChanged = true;
+    this.#observer.disconnect();
+  });
+  constructor(root) {
+    this.#root = root;
+  }
+  /** @param isUrgent Whether the index must include the latest changes. */
+  refresh(isUrgent = false) {
+    if (this.#hasChanged && (isUrgent || this.#budget.isAvailable) || performance.now() - this.#builtAt > AGE_MAX_MS) {
+      [this.entries, this.#hasChanged, this.#builtAt] = [[], false, performance.now()];
+      this.#byNode.clear();
+      this.#byChecksum.clear();
+      this.#budget.spend(() => this.#add(this.#observe(this.#root), void 0, 0, ""));
+    }
+  }
+  find(checksum) {
+    return this.#byChecksum.get(checksum) ?? [];
+  }
+  /** The topmost element at a point of the viewport. Undefined if it is outside the root. */
+  at(x, y) {
+    let node = elementAt(this.#root.getRootNode(), x, y);
+    while (node && !this.#byNode.has(node)) {
+      node = node.parentNode ?? node.host;
+    }
+    return this.#byNode.get(node);
+  }
+  #observe(node) {
+    this.#observer.observe(node, { subtree: true, childList: true, characterData: true, attributeFilter: [...LABELS, RECORD] });
+    return node;
+  }
+  #add(node, parent, depth, record) {
+    if (node instanceof Text && node.data.trim()) {
+      this.#push(node, parent, "text", parent.node.nodeName + record, node.data);
+    } else if (node instanceof Element) {
+      const [tag, hasAttributes] = [node.localName, node.hasAttributes()];
+      const isControl = !!parent && node.matches(CONTROLS);
+      const label = parent && (hasAttributes || isControl) ? labelOf(node, isControl) : "";
+      record += hasAttributes && node.getAttribute(RECORD) || "";
+      if (isControl) {
+        this.#push(node, parent, "control", tag + record, parent.label + label);
+      } else if (OPAQUE.test(tag)) {
+        this.#push(node, parent, "other", tag + record, label);
+      } else {
+        const entry = this.#push(node, parent, "other", tag + depth + record, label);
+        this.#childrenOf(node).forEach((child) => this.#add(child, entry, depth + 1, record));
+        entry.end = this.entries.length;
+      }
+    }
+  }
+  #childrenOf(element) {
+    const isOuterSlot = element instanceof HTMLSlotElement && this.#root.contains(element);
+    const children = isOuterSlot ? element.assignedNodes().map((node) => this.#observe(node)) : [];
+    if (element.shadowRoot && element.localName !== this.#root.localName) {
+      this.#observe(element.shadowRoot).childNodes.forEach((child) => children.push(child));
+    }
+    for (let child = element.firstChild; child; child = child.nextSibling) {
+      children.push(child);
+    }
+    return children;
+  }
+  #push(node, parent, kind, type, label) {
+    const checksum = checksumOf(kind, type, label);
+    const entry = { node, parent, checksum, label, start: this.entries.length, end: this.entries.length + 1 };
+    const equals = this.#byChecksum.get(checksum) ?? [];
+    equals.push(entry);
+    this.entries.push(entry);
+    this.#byChecksum.set(checksum, equals);
+    this.#byNode.set(node, entry);
+    return entry;
+  }
+};
+function elementAt(root, x, y) {
+  const element = root.elementFromPoint(x, y);
+  return element?.shadowRoot && element.getRootNode() === root ? elementAt(element.shadowRoot, x, y) : element;
+}
+function labelOf(element, isControl) {
+  const isButton = isControl && element.matches(BUTTONS);
+  const caption = isButton && (element.textContent.trim() || element.getAttribute("value"));
+  const icon = isButton ? element.firstElementChild : element.localName === "i" ? element : null;
+  return caption || LABELS.map((name) => element.getAttribute(name)).find(Boolean) || element.getAttribute("id")?.match(/^[a-z]\D*$/i)?.[0] || icon?.getAttribute("class") || element.localName === "div" && element.classList[0] || "";
+}
+var KINDS = { text: 1, control: 2, other: 3 };
+function checksumOf(kind, type, text) {
+  const input = type + (text && text.replace(/\p{N}+/gu, "0").replace(/\s/g, ""));
+  let hash = 2166136261;
+  for (let index = 0; index < input.length; index++) {
+    hash = Math.imul(hash ^ input.charCodeAt(index), 16777619);
+  }
+  return KINDS[kind] << 16 | (hash ^ hash >>> 16) & 65535;
+}
+
+// src/elements/anchor.ts
+var CLICKABLE = `${CONTROLS}, a`;
+var ROWS = "tr, li, dialog, [role=row]";
+var SCALE = 1e4;
+var SNAP_PX = 8;
+var PARAGRAPH_ENTRIES_MAX = 100;
+var LANDMARKS_MAX = 4;
+var isAnchor = (value) => Array.isArray(value) && value.length === 9 && value.every((item) => Number.isInteger(item) && item >= 0) && Math.max(value[7], value[8]) <= SCALE;
+function anchorAt(index, x, y) {
+  index.refresh(true);
+  const element = index.at(x, y) ?? index.entries[0];
+  const target = textNear(index, element, x, y) ?? element;
+  const character = target.node instanceof Text ? nearestCharacter(target.node, x, y) : 0;
+  const { left, top, width, height } = boxOf(target, character) ?? new DOMRect();
+  const row = closest(closest(target, CLICKABLE), ROWS);
+  const [landmark, scope] = findLandmark(index, row ?? target);
+  const equals = index.find(target.checksum);
+  const inScope = equals.filter((entry) => contains(scope, entry));
+  return [
+    target.checksum,
+    landmark.checksum,
+    pathOf(landmark).indexOf(scope),
+    Number(scope === row || inScope.length < equals.length),
+    inScope.indexOf(target),
+    inScope.length,
+    character,
+    toScale((x - left) / width),
+    toScale((y - top) / height)
+  ];
+}
+function locate(index, anchor) {
+  index.refresh();
+  let target = findTarget(index, anchor);
+  if (target && !target.node.isConnected) {
+    index.refresh(true);
+    target = findTarget(index, anchor);
+  }
+  const [, , , , , , character, x, y] = anchor;
+  const box = target && boxOf(target, character);
+  if (!target || !box) {
+    return void 0;
+  }
+  const offset = (scaled, length) => Math.max(1, Math.min(scaled / SCALE * length, length - 1));
+  const [clientX, clientY] = [box.left + offset(x, box.width), box.top + offset(y, box.height)];
+  const element = target.node instanceof Text ? target.parent : target;
+  return isClipped(element, clientX, clientY) ? void 0 : { element, clientX, clientY };
+}
+function isCovered(index, { element, clientX, clientY }) {
+  if (!isInside(new DOMRect(0, 0, innerWidth, innerHeight), clientX, clientY)) {
+    return element.node.checkVisibility?.() === false;
+  }
+  const topmost = index.at(clientX, clientY);
+  return !topmost || !contains(element, topmost) || closest(topmost, CLICKABLE) !== closest(element, CLICKABLE);
+}
+function textNear(index, element, x, y) {
+  const isParagraph = element.end - element.start < PARAGRAPH_ENTRIES_MAX;
+  const isInline = ({ node }) => getComputedStyle(node).display === "inline";
+  return index.entries.slice(element.start, element.end).filter(({ node, parent }) => node instanceof Text && (parent === element || isParagraph && isInline(parent))).map((entry) => ({ entry, distance: distanceTo(entry.node, x, y) })).filter(({ distance }) => distance <= SNAP_PX).sort((a, b) => a.distance - b.distance)[0]?.entry;
+}
+function findLandmark(index, from) {
+  const isLandmark = (entry) => entry !== from && entry.node instanceof Text && index.find(entry.checksum).length === 1;
+  for (const scope of pathOf(from).slice(0, -1)) {
+    const landmark = index.entries.slice(scope.start, scope.end).find(isLandmark);
+    if (landmark) {
+      return [landmark, scope];
+    }
+  }
+  return [index.entries[0], index.entries[0]];
+}
+function findTarget(index, [target, landmark, levels, needsLandmark, ordinal, count]) {
+  const [equals, landmarks] = [index.find(target), index.find(landmark).slice(0, LANDMARKS_MAX)];
+  const scopes = [...new Set(landmarks.flatMap((entry) => pathOf(entry)[levels] ?? []))];
+  const inScope = landmarks.length > 0 || needsLandmark ? scopes.flatMap((scope) => equals.filter((entry) => contains(scope, entry))) : equals;
+  return inScope.length === count ? inScope[ordinal] : void 0;
+}
+function isClipped({ node, parent }, x, y) {
+  const { overflowY, position } = getComputedStyle(node);
+  return overflowY !== "visible" && !isInside(node.getBoundingClientRect(), x, y) || !!parent && position !== "absolute" && position !== "fixed" && isClipped(parent, x, y);
+}
+var boxOf = ({ node }, character) => (node instanceof Text ? boxesOf(node, character) : node.getClientRects())[0];
+var isInside = ({ left, right, top, bottom }, x, y) => x >= left && x < right && y >= top && y < bottom;
+var toScale = (fraction) => Math.round(Math.min(Math.max(fraction || 0, 0), 1) * SCALE);
+
 // src/elements/cursor-sender.ts
 var INTERVAL_MS = 50;
 var REPEAT_MS = 5e3;
@@ -1904,21 +2154,30 @@ var CURSOR_STYLES = `
     fill: var(--presence-user-color); stroke: #fff; stroke-width: 1.5; stroke-linejoin: round;
   }
   .name {
-    position: absolute; left: 0; top: 0; max-width: 12em; padding: 0 8px; overflow: hidden; border-radius: 10px;
-    translate: min(12px, 100cqw - var(--x) - 100%) clamp(-24px, (100cqh - var(--y) - 37px) * 100, 17px);
+    position: absolute; left: 0; top: 0; max-width: min(12em, 100cqw); padding: 0 8px; overflow: hidden; border-radius: 10px;
+    translate: clamp(0px - var(--x), 100cqw - var(--x) - 100%, 12px)
+      clamp(max(-24px, 0px - var(--y)), (100cqh - var(--y) - 37px) * 100, 17px);
     background: var(--presence-user-color); color: #fff; box-shadow: 0 1px 3px #0004;
-    font-size: 12px; font-weight: 600; line-height: 20px; white-space: nowrap; text-overflow: ellipsis;
+    font-size: 12px; font-weight: 600; line-height: clamp(12px, 100cqh, 20px); white-space: nowrap; text-overflow: ellipsis;
   }
   @media (prefers-reduced-motion: no-preference) { .cursor, .name { transition: translate var(--glide) linear } }`;
 var Cursor = class {
   #name = createPart("name", { dir: "auto" });
   element = createPart("cursor", { role: "img" }, createArrow(), this.#name);
-  isVisible = false;
+  /** Undefined once the pointer has left or expired. */
+  pointer;
+  /** The last check whether something covers the target of its anchor. */
+  hitTest = { isCovered: false, at: 0 };
+  #position;
+  #glideMs = 0;
   #visibilityChanged;
   #expiryTimer;
   #movedAt = -Infinity;
   constructor(visibilityChanged) {
     this.#visibilityChanged = visibilityChanged;
+  }
+  get isVisible() {
+    return this.#position !== void 0;
   }
   label({ name, color }) {
     this.element.setAttribute("aria-label", name);
@@ -1926,24 +2185,32 @@ var Cursor = class {
     setText(this.#name, name);
     return this;
   }
-  /** Glides for as long as this position took to arrive, so that the movement is continuous on a slow link too. */
-  moveTo({ x, y }) {
-    const { style } = this.element;
-    style.setProperty("--glide", `${Math.min(Math.max(performance.now() - this.#movedAt, GLIDE_MS.min), GLIDE_MS.max)}ms`);
-    style.setProperty("--x", `${x * 100}cqw`);
-    style.setProperty("--y", `${y * 100}cqh`);
+  /** The next move glides for as long as this pointer took to arrive, so that the movement is continuous on a slow link too. */
+  receive(pointer) {
+    this.pointer = pointer;
+    this.#glideMs = Math.min(Math.max(performance.now() - this.#movedAt, GLIDE_MS.min), GLIDE_MS.max);
     this.#movedAt = performance.now();
-    this.#setVisible(true);
-  }
-  hide = () => this.#setVisible(false);
-  #setVisible(isVisible) {
     clearTimeout(this.#expiryTimer);
-    this.#expiryTimer = isVisible ? setTimeout(this.hide, EXPIRE_MS) : void 0;
-    if (isVisible !== this.isVisible) {
-      this.isVisible = isVisible;
+    this.#expiryTimer = setTimeout(this.end, EXPIRE_MS);
+  }
+  /** Without a new pointer, the cursor jumps, so that it keeps up with scrolling content. Undefined hides it. */
+  moveTo(position) {
+    const [{ style }, previous] = [this.element, this.#position];
+    if (position && (position.x !== previous?.x || position.y !== previous.y)) {
+      style.setProperty("--glide", `${this.#glideMs}ms`);
+      style.setProperty("--x", `${position.x * 100}cqw`);
+      style.setProperty("--y", `${position.y * 100}cqh`);
+    }
+    [this.#position, this.#glideMs] = [position, 0];
+    if (!position !== !previous) {
       this.#visibilityChanged();
     }
   }
+  end = () => {
+    clearTimeout(this.#expiryTimer);
+    this.pointer = void 0;
+    this.moveTo(void 0);
+  };
 };
 function createArrow() {
   const arrow = document.createElementNS(SVG, "svg");
@@ -1955,6 +2222,7 @@ function createArrow() {
 
 // src/elements/cursors.ts
 var MESSAGE = "presence-cursor";
+var FOLLOW_MS = 100;
 var STYLES3 = `
   :host { display: block; position: relative }
   .layer { position: absolute; inset: 0; z-index: 10; overflow: clip; container-type: size; pointer-events: none; user-select: none }
@@ -1962,13 +2230,23 @@ var STYLES3 = `
 var PresenceCursorsElement = class extends TopicElement {
   #layer = createPart("layer");
   #cursors = /* @__PURE__ */ new Map();
+  #content = new ContentIndex(this);
+  #hitTests = new TimeBudget(0.02);
+  #followTimer;
   #room;
   #isListed = false;
   #pointer;
   #whileConnected;
   constructor() {
-    super(STYLES3);
+    super(STYLES3, "anchored");
     this.root.append(document.createElement("slot"), this.#layer);
+  }
+  /** Whether cursors point at the same character, field or element for every user, instead of at the same fraction of this element. */
+  get anchored() {
+    return isSet(this, "anchored");
+  }
+  set anchored(value) {
+    this.reflect("anchored", value);
   }
   /** @internal */
   connectedCallback() {
@@ -1977,13 +2255,20 @@ var PresenceCursorsElement = class extends TopicElement {
     this.addEventListener("pointermove", (event) => event.isPrimary && this.#share(event), { signal, capture: true });
     this.addEventListener("pointerleave", () => this.#share(void 0), { signal });
     document.addEventListener("visibilitychange", () => this.#share(void 0), { signal });
-    document.addEventListener("scroll", () => this.#share(this.#pointer), { signal, capture: true });
+    [document, this.getRootNode()].forEach((root) => root.addEventListener("scroll", this.#handleScroll, { signal, capture: true }));
+    addEventListener("resize", this.#followAnchors, { signal });
+    this.#followAnchors();
   }
   /** @internal */
   disconnectedCallback() {
     super.disconnectedCallback();
     this.#whileConnected?.abort();
     this.#share(void 0);
+  }
+  /** @internal */
+  readAttributes() {
+    readFlag(this, "anchored");
+    return super.readAttributes();
   }
   /** @internal */
   read(reader) {
@@ -1995,6 +2280,7 @@ var PresenceCursorsElement = class extends TopicElement {
       this.#cursors.clear();
       this.#room = { positions, sender: this.#createSender(topic), presences: 0 };
       positions.forEach((position, key) => this.#move(key, position));
+      this.#placeAnchoredCursors();
     } else if (!this.join) {
       this.#share(void 0);
     }
@@ -2007,8 +2293,8 @@ var PresenceCursorsElement = class extends TopicElement {
       this.#room.sender.repeat();
     }
     this.#room.presences = presences;
-    this.#cursors.forEach((cursor, key) => cursor.isVisible || this.#cursors.delete(key));
-    const users = listed.filter(({ key }) => key !== self && this.#cursors.has(key)).map(toElementUser);
+    this.#cursors.forEach((cursor, key) => cursor.pointer || this.#cursors.delete(key));
+    const users = listed.filter(({ key }) => key !== self && this.#cursors.get(key)?.isVisible).map(toElementUser);
     return { users, count: users.length };
   }
   /** A movement changes only its own cursor. The page is updated when a cursor appears or disappears. @internal */
@@ -2016,12 +2302,14 @@ var PresenceCursorsElement = class extends TopicElement {
     if (name !== MESSAGE || !sender) {
       return;
     }
-    if (isPosition(payload)) {
-      this.#room?.positions.set(sender, { x: payload.x, y: payload.y, receivedAt: performance.now() });
-      this.#move(sender, payload);
+    const anchor = this.anchored ? payload?.anchor : void 0;
+    if (isPosition(payload) && (anchor === void 0 || isAnchor(anchor))) {
+      const pointer = { x: payload.x, y: payload.y, anchor, receivedAt: performance.now() };
+      this.#room?.positions.set(sender, pointer);
+      this.#move(sender, pointer);
     } else {
       this.#room?.positions.delete(sender);
-      this.#cursors.get(sender)?.hide();
+      this.#cursors.get(sender)?.end();
     }
   }
   /** @internal */
@@ -2030,27 +2318,60 @@ var PresenceCursorsElement = class extends TopicElement {
   }
   #share(pointer) {
     this.#pointer = pointer;
-    const position = pointer && positionIn(this.#layer.getBoundingClientRect(), pointer);
+    const position = pointer && rounded(positionIn(this.#layer.getBoundingClientRect(), pointer));
     this.#room?.sender.moveTo(isPosition(position) ? position : null);
   }
-  #move(key, position) {
+  // A child that scrolls under a resting pointer changes only the anchor.
+  #handleScroll = () => {
+    this.#share(this.#pointer);
+    if (this.anchored) {
+      this.#room?.sender.repeat();
+      this.#followAnchors();
+    }
+  };
+  #move(key, pointer) {
     const cursor = this.#cursors.get(key) ?? new Cursor(page.scheduleUpdate);
     this.#cursors.set(key, cursor);
-    cursor.moveTo(position);
+    cursor.receive(pointer);
+    if (pointer.anchor) {
+      this.#followAnchors();
+    } else {
+      cursor.moveTo(pointer);
+    }
+  }
+  #followAnchors = coalesce4(() => this.#placeAnchoredCursors(), (run) => requestAnimationFrame(run));
+  /** Measures all before it moves any, so that the browser lays the page out only once. The cursors take turns at hit tests. */
+  #placeAnchoredCursors() {
+    const cursors = [...this.#cursors.values()].filter((cursor) => cursor.pointer?.anchor).sort((a, b) => a.hitTest.at - b.hitTest.at);
+    clearTimeout(this.#followTimer);
+    if (cursors.length > 0 && this.isConnected) {
+      const box = this.#layer.getBoundingClientRect();
+      const positions = cursors.map((cursor) => {
+        const point = locate(this.#content, cursor.pointer.anchor);
+        if (point && this.#hitTests.isAvailable) {
+          this.#hitTests.spend(() => cursor.hitTest = { isCovered: isCovered(this.#content, point), at: performance.now() });
+        }
+        return point && !cursor.hitTest.isCovered && positionIn(box, point);
+      });
+      positions.forEach((position, index) => cursors[index].moveTo(isPosition(position) ? position : void 0));
+      this.#followTimer = setTimeout(this.#followAnchors, FOLLOW_MS);
+    }
   }
   #createSender(topic) {
-    let isShown = false;
+    let isShown2 = false;
     return new CursorSender(async (position) => {
-      if (position ? this.join && this.#isListed && this.state !== "invalid" : isShown) {
-        isShown = position !== null;
-        await page.send(topic, MESSAGE, position);
+      if (position ? this.join && this.#isListed && this.state !== "invalid" : isShown2) {
+        isShown2 = position !== null;
+        const anchor = position && this.anchored && this.#pointer && anchorAt(this.#content, this.#pointer.clientX, this.#pointer.clientY);
+        await page.send(topic, MESSAGE, anchor ? { ...position, anchor } : position);
       }
     });
   }
 };
 function positionIn({ left, top, width, height }, { clientX, clientY }) {
-  return { x: Number(((clientX - left) / width).toFixed(4)), y: Number(((clientY - top) / height).toFixed(4)) };
+  return { x: (clientX - left) / width, y: (clientY - top) / height };
 }
+var rounded = ({ x, y }) => ({ x: Number(x.toFixed(4)), y: Number(y.toFixed(4)) });
 function isPosition(value) {
   const { x, y } = value ?? {};
   return [x, y].every((fraction) => typeof fraction === "number" && fraction >= 0 && fraction <= 1);
@@ -2167,6 +2488,81 @@ var TypingIndicator = class {
   }
 };
 
+// src/elements/typing-input.ts
+var EVENTS = ["beforeinput", "input", "submit", "reset"];
+var EDITORS = "iframe, [contenteditable], :scope textarea";
+var CHOICES = "select, [type=checkbox], [type=radio], [type=range], [type=file]";
+var POLL_MS = 100;
+var TypingInput = class {
+  #owner;
+  #report;
+  #listening = new AbortController();
+  #pollTimer;
+  /** Listens at the root, so that the input can be added or replaced later. */
+  constructor(owner, report) {
+    this.#owner = owner;
+    this.#report = report;
+    this.#listen(owner.getRootNode(), EVENTS, this.#handle);
+    this.#listen(owner.getRootNode(), ["load", "focusin"], this.findEditors);
+    this.#listen(window, ["blur"], this.findEditors);
+  }
+  get element() {
+    const id = this.#owner.getAttribute("for");
+    return id && this.#owner.isConnected ? this.#owner.getRootNode().getElementById(id) : null;
+  }
+  close() {
+    this.#listening.abort();
+    clearTimeout(this.#pollTimer);
+  }
+  /** A rich-text editor can have a frame, whose events do not bubble, and can hide the text area that it replaces. */
+  findEditors = () => {
+    const input = this.element;
+    const reject = (expected) => page.log.errorOnce(invalidAttribute(this.#owner, "for", expected));
+    for (const frame of input instanceof HTMLIFrameElement ? [input] : Array.from(input?.querySelectorAll("iframe") ?? [])) {
+      if (frame.contentDocument) {
+        this.#listen(frame.contentDocument, EVENTS, this.#handle);
+      } else if (frame === document.activeElement) {
+        reject("an editor that is not in a frame of another origin");
+      }
+    }
+    if (input?.value !== void 0 && [input.previousElementSibling, input.nextElementSibling].some(isEditor) && !isShown(input)) {
+      reject("a visible input. If an editor has replaced it, name an element around that editor");
+    }
+  };
+  #listen(target, types, listener) {
+    types.forEach((type) => target.addEventListener(type, listener, { capture: true, signal: this.#listening.signal }));
+  }
+  #handle = (event) => {
+    const [input, path] = [this.element, event.composedPath()];
+    const field = path[0];
+    if (!input) {
+      return;
+    }
+    const isInInput = path.includes(input) || input.contains(field.ownerDocument?.defaultView?.frameElement ?? null);
+    if (field === (input.form ?? input.closest("form")) || isInInput && field.localName === "form") {
+      this.#report(false);
+    } else if (isInInput && event.type === "input" && (field === input || !field.matches(CHOICES))) {
+      this.#report(!isEmpty(field));
+      this.#poll(field);
+    } else if (isInInput && field.isContentEditable && event.data?.trim()) {
+      this.#report(true);
+      this.#poll(field);
+    }
+  };
+  #poll(field, remainingMs = EXPIRE_AFTER_MS) {
+    clearTimeout(this.#pollTimer);
+    if (remainingMs > 0) {
+      this.#pollTimer = setTimeout(() => isEmpty(field) ? this.#report(false) : this.#poll(field, remainingMs - POLL_MS), POLL_MS);
+    }
+  }
+};
+var isShown = (element) => element.getClientRects().length > 0;
+var isEditor = (element) => !!element && (element.matches(EDITORS) || !!element.querySelector(EDITORS)) && isShown(element);
+function isEmpty(field) {
+  const text = field.value ?? (field.isContentEditable ? field.textContent : void 0);
+  return !field.isConnected || text?.toString().trim() === "";
+}
+
 // src/elements/typing.ts
 var MESSAGE2 = "typing";
 var NAMES_MAX = 3;
@@ -2190,28 +2586,32 @@ var PresenceTypingElement = class extends TopicElement {
   #dots = createPart("dots", { hidden: "" }, createPart("dot"), createPart("dot"), createPart("dot"));
   #text = createPart("text", { role: "status" });
   #indicator;
-  #whileConnected;
+  #input;
   constructor() {
     super(STYLES5, "for");
     this.root.append(this.#dots, this.#text);
   }
-  /** The ID of the input, text area or editable element in which the page's user types. */
+  /** The ID of the input, text area or editor in which the page's user types, or of an element around it. */
   get for() {
     return this.getAttribute("for");
   }
   set for(value) {
     this.reflect("for", value);
   }
-  /** Listens at the root, so that the input can be added or replaced later. @internal */
+  /** @internal */
   connectedCallback() {
     super.connectedCallback();
-    const options = { capture: true, signal: (this.#whileConnected = new AbortController()).signal };
-    ["input", "keyup", "submit", "reset"].forEach((type) => this.getRootNode().addEventListener(type, this.#report, options));
+    this.#input?.close();
+    this.#input = new TypingInput(this, (isTyping) => {
+      if (this.state === "active") {
+        this.#indicator?.[isTyping ? "notifyTyping" : "stopTyping"]();
+      }
+    });
   }
   /** @internal */
   disconnectedCallback() {
     super.disconnectedCallback();
-    this.#whileConnected?.abort();
+    this.#input?.close();
   }
   /** Looks up only the users who are typing, so that a large room costs no more than a small one. @internal */
   read(reader) {
@@ -2239,26 +2639,11 @@ var PresenceTypingElement = class extends TopicElement {
     const describe = () => withNames(users.map((user) => user.name), (names) => strings.typing(formatList(names, locale), count));
     this.#dots.hidden = count === 0;
     setText(this.#text, count === 0 ? "" : count > NAMES_MAX ? strings.manyTyping : describe());
-    if (state === "active" && this.for && !this.#input) {
+    this.#input?.findEditors();
+    if (state === "active" && this.for && !this.#input?.element) {
       page.log.errorOnce(invalidAttribute(this, "for", "the ID of an input in the same document or shadow root"));
     }
   }
-  get #input() {
-    return this.for && this.isConnected ? this.getRootNode().getElementById(this.for) : null;
-  }
-  // A script that clears the input on Enter causes no input event, so keyup checks for that.
-  #report = ({ type, target }) => {
-    const input = this.#input;
-    if (!input || this.state !== "active") {
-      return;
-    }
-    const isInInput = input.contains(target);
-    if (target === (input.form ?? input.closest("form")) || isInInput && !String(input.value ?? input.textContent).trim()) {
-      this.#indicator?.stopTyping();
-    } else if (isInInput && type === "input") {
-      this.#indicator?.notifyTyping();
-    }
-  };
 };
 
 // src/elements.ts

@@ -7,4 +7,7 @@ import { TopicElement } from "./topic-element.js";
 export declare class PresenceCursorsElement extends TopicElement {
     #private;
     constructor();
+    /** Whether cursors point at the same character, field or element for every user, instead of at the same fraction of this element. */
+    get anchored(): boolean;
+    set anchored(value: boolean);
 }

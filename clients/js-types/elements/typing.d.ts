@@ -6,7 +6,7 @@ import { TopicElement } from "./topic-element.js";
 export declare class PresenceTypingElement extends TopicElement {
     #private;
     constructor();
-    /** The ID of the input, text area or editable element in which the page's user types. */
+    /** The ID of the input, text area or editor in which the page's user types, or of an element around it. */
     get for(): string | null;
     set for(value: string | null | undefined);
 }

@@ -57,7 +57,7 @@ declare module "react" {
   namespace JSX {
     interface IntrinsicElements {
       "presence-avatars": PresenceElementProps<PresenceAvatarsElement> & TopicProps & { max?: number | string; "exclude-self"?: boolean };
-      "presence-cursors": PresenceElementProps<PresenceCursorsElement> & TopicProps;
+      "presence-cursors": PresenceElementProps<PresenceCursorsElement> & TopicProps & { anchored?: boolean | undefined };
       "presence-status": PresenceElementProps<PresenceStatusElement> & Partial<TopicProps> & { user: string; viewer?: string };
       "presence-typing": PresenceElementProps<PresenceTypingElement> & TopicProps & { for?: string };
     }

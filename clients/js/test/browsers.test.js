@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { transformSync } from "esbuild";
 
 // Each is used only after a check, or has a fallback.
-const OPTIONAL = ["Intl.Segmenter", "forced-color-adjust", "lh", "round", "state", "togglePopover", "user-select"];
+const OPTIONAL = ["Intl.Segmenter", "checkVisibility", "forced-color-adjust", "lh", "round", "state", "togglePopover", "user-select"];
 
 // Our own code, which only has the name of a new feature.
 const UNRELATED = ["closedBy", "isActive", "setStatus"];

@@ -6,7 +6,7 @@ export const REPEAT_MS = 5000;
 // Each message renews a sliding cookie, so an unattended tab must stop repeating.
 const IDLE_MS = 60_000;
 
-/** The payload of a cursor message, in fractions of the element's width and height. A null payload hides the cursor. */
+/** In fractions of the element's width and height. Sending null instead hides the cursor. */
 export interface Position {
   x: number;
   y: number;

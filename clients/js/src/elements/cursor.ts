@@ -1,3 +1,4 @@
+import type { Anchor } from "./anchor.js";
 import { type Position, REPEAT_MS } from "./cursor-sender.js";
 import { createPart, setText } from "./dom.js";
 import type { ElementUser } from "./types.js";
@@ -8,7 +9,7 @@ const GLIDE_MS = { min: 80, max: 400 };
 // A tab that has crashed sends no last message, and its user may stay listed through another.
 export const EXPIRE_MS = 3 * REPEAT_MS;
 
-// The name's offsets are clamped, so that it stays inside at the right and bottom edges.
+// The name's size and offsets are clamped, so that it stays inside at every edge.
 export const CURSOR_STYLES = `
   .cursor { position: absolute; left: 0; top: 0; translate: var(--x) var(--y); forced-color-adjust: none }
   svg {
@@ -16,24 +17,39 @@ export const CURSOR_STYLES = `
     fill: var(--presence-user-color); stroke: #fff; stroke-width: 1.5; stroke-linejoin: round;
   }
   .name {
-    position: absolute; left: 0; top: 0; max-width: 12em; padding: 0 8px; overflow: hidden; border-radius: 10px;
-    translate: min(12px, 100cqw - var(--x) - 100%) clamp(-24px, (100cqh - var(--y) - 37px) * 100, 17px);
+    position: absolute; left: 0; top: 0; max-width: min(12em, 100cqw); padding: 0 8px; overflow: hidden; border-radius: 10px;
+    translate: clamp(0px - var(--x), 100cqw - var(--x) - 100%, 12px)
+      clamp(max(-24px, 0px - var(--y)), (100cqh - var(--y) - 37px) * 100, 17px);
     background: var(--presence-user-color); color: #fff; box-shadow: 0 1px 3px #0004;
-    font-size: 12px; font-weight: 600; line-height: 20px; white-space: nowrap; text-overflow: ellipsis;
+    font-size: 12px; font-weight: 600; line-height: clamp(12px, 100cqh, 20px); white-space: nowrap; text-overflow: ellipsis;
   }
   @media (prefers-reduced-motion: no-preference) { .cursor, .name { transition: translate var(--glide) linear } }`;
+
+/** The payload of a cursor message. Pages without `anchored` use only its position. */
+export type Pointer = Position & { anchor?: Anchor | undefined };
 
 /** Another user's pointer in `presence-cursors`. */
 export class Cursor {
   readonly #name = createPart("name", { dir: "auto" });
   readonly element: HTMLElement = createPart("cursor", { role: "img" }, createArrow(), this.#name);
-  isVisible = false;
+
+  /** Undefined once the pointer has left or expired. */
+  pointer: Pointer | undefined;
+
+  /** The last check whether something covers the target of its anchor. */
+  hitTest = { isCovered: false, at: 0 };
+  #position: Position | undefined;
+  #glideMs = 0;
   readonly #visibilityChanged: () => void;
   #expiryTimer: ReturnType<typeof setTimeout> | undefined;
   #movedAt = -Infinity;
 
   constructor(visibilityChanged: () => void) {
     this.#visibilityChanged = visibilityChanged;
+  }
+
+  get isVisible(): boolean {
+    return this.#position !== undefined;
   }
 
   label({ name, color }: ElementUser): this {
@@ -43,26 +59,35 @@ export class Cursor {
     return this;
   }
 
-  /** Glides for as long as this position took to arrive, so that the movement is continuous on a slow link too. */
-  moveTo({ x, y }: Position): void {
-    const { style } = this.element;
-    style.setProperty("--glide", `${Math.min(Math.max(performance.now() - this.#movedAt, GLIDE_MS.min), GLIDE_MS.max)}ms`);
-    style.setProperty("--x", `${x * 100}cqw`);
-    style.setProperty("--y", `${y * 100}cqh`);
+  /** The next move glides for as long as this pointer took to arrive, so that the movement is continuous on a slow link too. */
+  receive(pointer: Pointer): void {
+    this.pointer = pointer;
+    this.#glideMs = Math.min(Math.max(performance.now() - this.#movedAt, GLIDE_MS.min), GLIDE_MS.max);
     this.#movedAt = performance.now();
-    this.#setVisible(true);
+    clearTimeout(this.#expiryTimer);
+    this.#expiryTimer = setTimeout(this.end, EXPIRE_MS);
   }
 
-  readonly hide = (): void => this.#setVisible(false);
+  /** Without a new pointer, the cursor jumps, so that it keeps up with scrolling content. Undefined hides it. */
+  moveTo(position: Position | undefined): void {
+    const [{ style }, previous] = [this.element, this.#position];
+    if (position && (position.x !== previous?.x || position.y !== previous.y)) {
+      style.setProperty("--glide", `${this.#glideMs}ms`);
+      style.setProperty("--x", `${position.x * 100}cqw`);
+      style.setProperty("--y", `${position.y * 100}cqh`);
+    }
 
-  #setVisible(isVisible: boolean): void {
-    clearTimeout(this.#expiryTimer);
-    this.#expiryTimer = isVisible ? setTimeout(this.hide, EXPIRE_MS) : undefined;
-    if (isVisible !== this.isVisible) {
-      this.isVisible = isVisible;
+    [this.#position, this.#glideMs] = [position, 0];
+    if (!position !== !previous) {
       this.#visibilityChanged();
     }
   }
+
+  readonly end = (): void => {
+    clearTimeout(this.#expiryTimer);
+    this.pointer = undefined;
+    this.moveTo(undefined);
+  };
 }
 
 function createArrow(): SVGElement {

@@ -1,19 +1,27 @@
+import { coalesce } from "../common/coalesce.js";
 import type { TopicMessage } from "../common/types.js";
-import { Cursor, CURSOR_STYLES, EXPIRE_MS } from "./cursor.js";
+import { anchorAt, isAnchor, isCovered, locate } from "./anchor.js";
+import { isSet, readFlag } from "./attributes.js";
+import { ContentIndex } from "./content-index.js";
+import { Cursor, CURSOR_STYLES, EXPIRE_MS, type Pointer } from "./cursor.js";
 import { CursorSender, type Position } from "./cursor-sender.js";
 import { createPart, setChildren } from "./dom.js";
-import { page } from "./page.js";
+import { type Declaration, page } from "./page.js";
 import type { Content } from "./presence-element.js";
 import { toElementUser } from "./profile.js";
 import type { Reader } from "./reader.js";
+import { TimeBudget } from "./time-budget.js";
 import { TopicElement } from "./topic-element.js";
 import type { PresenceChange } from "./types.js";
 
 // The server knows this name. It withholds such messages of hidden users, and sends a slow client only the latest.
 const MESSAGE = "presence-cursor";
 
+// No event reports that content has moved, as when an image loads or a panel opens.
+const FOLLOW_MS = 100;
+
 /** The last position of each user, from which an element continues after a swap. */
-type Positions = Map<string, Position & { receivedAt: number }>;
+type Positions = Map<string, Pointer & { receivedAt: number }>;
 
 const STYLES = `
   :host { display: block; position: relative }
@@ -28,14 +36,26 @@ const STYLES = `
 export class PresenceCursorsElement extends TopicElement {
   readonly #layer = createPart("layer");
   readonly #cursors = new Map<string, Cursor>();
+  readonly #content = new ContentIndex(this);
+  readonly #hitTests = new TimeBudget(0.02);
+  #followTimer: ReturnType<typeof setTimeout> | undefined;
   #room: { positions: Positions; sender: CursorSender; presences: number } | undefined;
   #isListed = false;
   #pointer: PointerEvent | undefined;
   #whileConnected: AbortController | undefined;
 
   constructor() {
-    super(STYLES);
+    super(STYLES, "anchored");
     this.root.append(document.createElement("slot"), this.#layer);
+  }
+
+  /** Whether cursors point at the same character, field or element for every user, instead of at the same fraction of this element. */
+  get anchored(): boolean {
+    return isSet(this, "anchored");
+  }
+
+  set anchored(value: boolean) {
+    this.reflect("anchored", value);
   }
 
   /** @internal */
@@ -45,7 +65,9 @@ export class PresenceCursorsElement extends TopicElement {
     this.addEventListener("pointermove", event => event.isPrimary && this.#share(event), { signal, capture: true });
     this.addEventListener("pointerleave", () => this.#share(undefined), { signal });
     document.addEventListener("visibilitychange", () => this.#share(undefined), { signal });
-    document.addEventListener("scroll", () => this.#share(this.#pointer), { signal, capture: true });
+    [document, this.getRootNode()].forEach(root => root.addEventListener("scroll", this.#handleScroll, { signal, capture: true }));
+    addEventListener("resize", this.#followAnchors, { signal });
+    this.#followAnchors();
   }
 
   /** @internal */
@@ -53,6 +75,12 @@ export class PresenceCursorsElement extends TopicElement {
     super.disconnectedCallback();
     this.#whileConnected?.abort();
     this.#share(undefined);
+  }
+
+  /** @internal */
+  protected override readAttributes(): Declaration {
+    readFlag(this, "anchored");
+    return super.readAttributes();
   }
 
   /** @internal */
@@ -65,6 +93,7 @@ export class PresenceCursorsElement extends TopicElement {
       this.#cursors.clear();
       this.#room = { positions, sender: this.#createSender(topic), presences: 0 };
       positions.forEach((position, key) => this.#move(key, position));
+      this.#placeAnchoredCursors();
     } else if (!this.join) {
       this.#share(undefined);
     }
@@ -83,8 +112,8 @@ export class PresenceCursorsElement extends TopicElement {
     }
 
     this.#room.presences = presences;
-    this.#cursors.forEach((cursor, key) => cursor.isVisible || this.#cursors.delete(key));
-    const users = listed.filter(({ key }) => key !== self && this.#cursors.has(key)).map(toElementUser);
+    this.#cursors.forEach((cursor, key) => cursor.pointer || this.#cursors.delete(key));
+    const users = listed.filter(({ key }) => key !== self && this.#cursors.get(key)?.isVisible).map(toElementUser);
     return { users, count: users.length };
   }
 
@@ -94,12 +123,14 @@ export class PresenceCursorsElement extends TopicElement {
       return;
     }
 
-    if (isPosition(payload)) {
-      this.#room?.positions.set(sender, { x: payload.x, y: payload.y, receivedAt: performance.now() });
-      this.#move(sender, payload);
+    const anchor = this.anchored ? (payload as { anchor?: unknown } | null)?.anchor : undefined;
+    if (isPosition(payload) && (anchor === undefined || isAnchor(anchor))) {
+      const pointer = { x: payload.x, y: payload.y, anchor, receivedAt: performance.now() };
+      this.#room?.positions.set(sender, pointer);
+      this.#move(sender, pointer);
     } else {
       this.#room?.positions.delete(sender);
-      this.#cursors.get(sender)?.hide();
+      this.#cursors.get(sender)?.end();
     }
   }
 
@@ -110,14 +141,49 @@ export class PresenceCursorsElement extends TopicElement {
 
   #share(pointer: PointerEvent | undefined): void {
     this.#pointer = pointer;
-    const position = pointer && positionIn(this.#layer.getBoundingClientRect(), pointer);
+    const position = pointer && rounded(positionIn(this.#layer.getBoundingClientRect(), pointer));
     this.#room?.sender.moveTo(isPosition(position) ? position : null);
   }
 
-  #move(key: string, position: Position): void {
+  // A child that scrolls under a resting pointer changes only the anchor.
+  readonly #handleScroll = (): void => {
+    this.#share(this.#pointer);
+    if (this.anchored) {
+      this.#room?.sender.repeat();
+      this.#followAnchors();
+    }
+  };
+
+  #move(key: string, pointer: Pointer): void {
     const cursor = this.#cursors.get(key) ?? new Cursor(page.scheduleUpdate);
     this.#cursors.set(key, cursor);
-    cursor.moveTo(position);
+    cursor.receive(pointer);
+    if (pointer.anchor) {
+      this.#followAnchors();
+    } else {
+      cursor.moveTo(pointer);
+    }
+  }
+
+  readonly #followAnchors = coalesce(() => this.#placeAnchoredCursors(), run => requestAnimationFrame(run));
+
+  /** Measures all before it moves any, so that the browser lays the page out only once. The cursors take turns at hit tests. */
+  #placeAnchoredCursors(): void {
+    const cursors = [...this.#cursors.values()].filter(cursor => cursor.pointer?.anchor).sort((a, b) => a.hitTest.at - b.hitTest.at);
+    clearTimeout(this.#followTimer);
+    if (cursors.length > 0 && this.isConnected) {
+      const box = this.#layer.getBoundingClientRect();
+      const positions = cursors.map(cursor => {
+        const point = locate(this.#content, cursor.pointer!.anchor!);
+        if (point && this.#hitTests.isAvailable) {
+          this.#hitTests.spend(() => (cursor.hitTest = { isCovered: isCovered(this.#content, point), at: performance.now() }));
+        }
+
+        return point && !cursor.hitTest.isCovered && positionIn(box, point);
+      });
+      positions.forEach((position, index) => cursors[index]!.moveTo(isPosition(position) ? position : undefined));
+      this.#followTimer = setTimeout(this.#followAnchors, FOLLOW_MS);
+    }
   }
 
   #createSender(topic: string): CursorSender {
@@ -125,15 +191,18 @@ export class PresenceCursorsElement extends TopicElement {
     return new CursorSender(async position => {
       if (position ? this.join && this.#isListed && this.state !== "invalid" : isShown) {
         isShown = position !== null;
-        await page.send(topic, MESSAGE, position);
+        const anchor = position && this.anchored && this.#pointer && anchorAt(this.#content, this.#pointer.clientX, this.#pointer.clientY);
+        await page.send(topic, MESSAGE, anchor ? { ...position, anchor } : position);
       }
     });
   }
 }
 
-function positionIn({ left, top, width, height }: DOMRect, { clientX, clientY }: PointerEvent): Position {
-  return { x: Number(((clientX - left) / width).toFixed(4)), y: Number(((clientY - top) / height).toFixed(4)) };
+function positionIn({ left, top, width, height }: DOMRect, { clientX, clientY }: { clientX: number; clientY: number }): Position {
+  return { x: (clientX - left) / width, y: (clientY - top) / height };
 }
+
+const rounded = ({ x, y }: Position): Position => ({ x: Number(x.toFixed(4)), y: Number(y.toFixed(4)) });
 
 function isPosition(value: unknown): value is Position {
   const { x, y } = (value ?? {}) as Partial<Record<keyof Position, unknown>>;

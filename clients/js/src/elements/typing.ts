@@ -9,6 +9,7 @@ import { toElementUser } from "./profile.js";
 import type { Reader } from "./reader.js";
 import { TopicElement } from "./topic-element.js";
 import type { PresenceChange } from "./types.js";
+import { TypingInput } from "./typing-input.js";
 
 const MESSAGE = "typing";
 const NAMES_MAX = 3;
@@ -41,14 +42,14 @@ export class PresenceTypingElement extends TopicElement {
   readonly #dots = createPart("dots", { hidden: "" }, createPart("dot"), createPart("dot"), createPart("dot"));
   readonly #text = createPart("text", { role: "status" });
   #indicator: TypingIndicator | undefined;
-  #whileConnected: AbortController | undefined;
+  #input: TypingInput | undefined;
 
   constructor() {
     super(STYLES, "for");
     this.root.append(this.#dots, this.#text);
   }
 
-  /** The ID of the input, text area or editable element in which the page's user types. */
+  /** The ID of the input, text area or editor in which the page's user types, or of an element around it. */
   get for(): string | null {
     return this.getAttribute("for");
   }
@@ -57,17 +58,21 @@ export class PresenceTypingElement extends TopicElement {
     this.reflect("for", value);
   }
 
-  /** Listens at the root, so that the input can be added or replaced later. @internal */
+  /** @internal */
   override connectedCallback(): void {
     super.connectedCallback();
-    const options = { capture: true, signal: (this.#whileConnected = new AbortController()).signal };
-    ["input", "keyup", "submit", "reset"].forEach(type => this.getRootNode().addEventListener(type, this.#report, options));
+    this.#input?.close();
+    this.#input = new TypingInput(this, isTyping => {
+      if (this.state === "active") {
+        this.#indicator?.[isTyping ? "notifyTyping" : "stopTyping"]();
+      }
+    });
   }
 
   /** @internal */
   override disconnectedCallback(): void {
     super.disconnectedCallback();
-    this.#whileConnected?.abort();
+    this.#input?.close();
   }
 
   /** Looks up only the users who are typing, so that a large room costs no more than a small one. @internal */
@@ -98,27 +103,9 @@ export class PresenceTypingElement extends TopicElement {
     const describe = () => withNames(users.map(user => user.name), names => strings.typing(formatList(names, locale), count));
     this.#dots.hidden = count === 0;
     setText(this.#text, count === 0 ? "" : count > NAMES_MAX ? strings.manyTyping : describe());
-    if (state === "active" && this.for && !this.#input) {
+    this.#input?.findEditors();
+    if (state === "active" && this.for && !this.#input?.element) {
       page.log.errorOnce(invalidAttribute(this, "for", "the ID of an input in the same document or shadow root"));
     }
   }
-
-  get #input(): (HTMLElement & Partial<HTMLInputElement>) | null {
-    return this.for && this.isConnected ? (this.getRootNode() as Document | ShadowRoot).getElementById(this.for) : null;
-  }
-
-  // A script that clears the input on Enter causes no input event, so keyup checks for that.
-  readonly #report = ({ type, target }: Event): void => {
-    const input = this.#input;
-    if (!input || this.state !== "active") {
-      return;
-    }
-
-    const isInInput = input.contains(target as Node);
-    if (target === (input.form ?? input.closest("form")) || (isInInput && !String(input.value ?? input.textContent).trim())) {
-      this.#indicator?.stopTyping();
-    } else if (isInInput && type === "input") {
-      this.#indicator?.notifyTyping();
-    }
-  };
 }

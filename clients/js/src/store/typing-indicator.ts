@@ -1,7 +1,7 @@
 const REPEAT_AFTER_MS = 2000;
 
 // A user who disconnects sends no "stopped" message. This time allows for one lost repetition.
-const EXPIRE_AFTER_MS = 5000;
+export const EXPIRE_AFTER_MS = 5000;
 
 /** The payload of a `typing` message. A message without one means that the sender is typing. */
 export type TypingPayload = { isTyping?: boolean } | null;

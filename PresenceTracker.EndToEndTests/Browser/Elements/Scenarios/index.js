@@ -1,0 +1,34 @@
+// The scenarios that ElementScenarioTests runs in each browser, each in a new page.
+
+import * as cursors from "./cursors.js";
+import { assertEqual, errors, isCursorOn, open, partsOf, point, type, until } from "./frames.js";
+import * as typing from "./typing.js";
+
+async function All_four_elements_show_another_user() {
+  const html = name => `
+    <presence-avatars JOIN meta='{"name":"${name}","avatar":"/picture.svg"}' exclude-self></presence-avatars>
+    <presence-status user="roberta"></presence-status>
+    <presence-typing JOIN for="reply"></presence-typing>
+    <presence-cursors JOIN anchored><input id="reply"></presence-cursors>`;
+  const [ann, roberta] = await Promise.all([open("ann", html("Ann Lee"), { width: 390 }), open("roberta", html("Roberta Ray"))]);
+  const shown = (element, part) => partsOf(ann, element, part).filter(each => each.offsetWidth > 0 && each.offsetHeight > 0);
+
+  await until(() => shown("avatars", "avatar")[0]?.getAttribute("aria-label") === "Roberta Ray");
+  await until(() => shown("avatars", "picture").length === 1);
+  await until(() => shown("status", "text")[0]?.textContent === "Online" && shown("status", "dot").length === 1);
+  point(roberta, roberta.$("input"));
+  await until(() => isCursorOn(ann, ann.$("input")) && shown("cursors", "cursor")[0].getAttribute("aria-label") === "Roberta Ray");
+  type(roberta.$("input"));
+  await until(() => shown("typing", "text")[0]?.textContent === "Roberta Ray is typing" && shown("typing", "dot").length === 3);
+  roberta.document.body.replaceChildren();
+  await until(() => [...ann.document.querySelectorAll("[user]")].every(element => element.count === 0));
+}
+
+const SCENARIOS = { All_four_elements_show_another_user, ...cursors, ...typing };
+
+/** Resolves with a figure to print, if the scenario has measured one. */
+export async function run(name) {
+  const figure = await SCENARIOS[name]();
+  assertEqual(errors, []);
+  return figure ?? "";
+}

@@ -1,0 +1,130 @@
+import { boxesOf, distanceTo, nearestCharacter } from "./characters.js";
+import { closest, contains, type ContentIndex, CONTROLS, type Entry, pathOf } from "./content-index.js";
+
+const CLICKABLE = `${CONTROLS}, a`;
+const ROWS = "tr, li, dialog, [role=row]";
+const SCALE = 10_000;
+
+// Between two lines or words, a pointer stays with the text. Otherwise it would jump around on a page that wraps differently.
+const SNAP_PX = 8;
+const PARAGRAPH_ENTRIES_MAX = 100;
+
+// Bounds the work for an anchor that names a frequent text as its landmark.
+const LANDMARKS_MAX = 4;
+
+/**
+ * What a pointer is on, in integers. Many targets can have one checksum, such as the Delete buttons of a table. So an anchor also names a
+ * landmark: a nearby text that the sender has only once, such as the row's title. Their common ancestor is `levels` above the landmark, and
+ * has `count` such targets, of which `ordinal` selects one. `x` and `y` are relative to the character or element, from 0 to `SCALE`.
+ */
+export type Anchor = [
+  target: number, landmark: number, levels: number, needsLandmark: number, ordinal: number, count: number,
+  character: number, x: number, y: number,
+];
+
+/** Where an anchor points in this page's viewport. */
+export interface Located {
+  element: Entry;
+  clientX: number;
+  clientY: number;
+}
+
+export const isAnchor = (value: unknown): value is Anchor =>
+  Array.isArray(value) && value.length === 9 && value.every(item => Number.isInteger(item) && item >= 0)
+  && Math.max(value[7], value[8]) <= SCALE;
+
+/** Describes what is at a point of the viewport. */
+export function anchorAt(index: ContentIndex, x: number, y: number): Anchor {
+  index.refresh(true);
+  const element = index.at(x, y) ?? index.entries[0]!;
+  const target = textNear(index, element, x, y) ?? element;
+  const character = target.node instanceof Text ? nearestCharacter(target.node, x, y) : 0;
+  const { left, top, width, height } = boxOf(target, character) ?? new DOMRect();
+
+  // A row's button is never that of another row, even if each user sees only one.
+  const row = closest(closest(target, CLICKABLE), ROWS);
+  const [landmark, scope] = findLandmark(index, row ?? target);
+  const equals = index.find(target.checksum);
+  const inScope = equals.filter(entry => contains(scope, entry));
+  return [
+    target.checksum, landmark.checksum, pathOf(landmark).indexOf(scope), Number(scope === row || inScope.length < equals.length),
+    inScope.indexOf(target), inScope.length, character, toScale((x - left) / width), toScale((y - top) / height),
+  ];
+}
+
+/** Undefined if the anchor's target is missing, ambiguous, hidden, or scrolled out of its container. */
+export function locate(index: ContentIndex, anchor: Anchor): Located | undefined {
+  index.refresh();
+  let target = findTarget(index, anchor);
+  if (target && !target.node.isConnected) {
+    index.refresh(true);
+    target = findTarget(index, anchor);
+  }
+
+  const [, , , , , , character, x, y] = anchor;
+  const box = target && boxOf(target, character);
+  if (!target || !box) {
+    return undefined;
+  }
+
+  // On the very edge, rounding could select the neighbor.
+  const offset = (scaled: number, length: number) => Math.max(1, Math.min((scaled / SCALE) * length, length - 1));
+  const [clientX, clientY] = [box.left + offset(x, box.width), box.top + offset(y, box.height)];
+  const element = target.node instanceof Text ? target.parent! : target;
+  return isClipped(element, clientX, clientY) ? undefined : { element, clientX, clientY };
+}
+
+/** Whether something else is at the point, such as a dialog, or a button where the sender has empty space. Slow in a large page. */
+export function isCovered(index: ContentIndex, { element, clientX, clientY }: Located): boolean {
+  // Browsers hit-test only the viewport.
+  if (!isInside(new DOMRect(0, 0, innerWidth, innerHeight), clientX, clientY)) {
+    return (element.node as Element).checkVisibility?.() === false;
+  }
+
+  const topmost = index.at(clientX, clientY);
+  return !topmost || !contains(element, topmost) || closest(topmost, CLICKABLE) !== closest(element, CLICKABLE);
+}
+
+function textNear(index: ContentIndex, element: Entry, x: number, y: number): Entry | undefined {
+  const isParagraph = element.end - element.start < PARAGRAPH_ENTRIES_MAX;
+  const isInline = ({ node }: Entry) => getComputedStyle(node as Element).display === "inline";
+  return index.entries.slice(element.start, element.end)
+    .filter(({ node, parent }) => node instanceof Text && (parent === element || (isParagraph && isInline(parent!))))
+    .map(entry => ({ entry, distance: distanceTo(entry.node as Text, x, y) }))
+    .filter(({ distance }) => distance <= SNAP_PX)
+    .sort((a, b) => a.distance - b.distance)[0]?.entry;
+}
+
+/** The first unique text in the nearest ancestor that has one, or else the root. */
+function findLandmark(index: ContentIndex, from: Entry): [landmark: Entry, scope: Entry] {
+  const isLandmark = (entry: Entry) => entry !== from && entry.node instanceof Text && index.find(entry.checksum).length === 1;
+  for (const scope of pathOf(from).slice(0, -1)) {
+    const landmark = index.entries.slice(scope.start, scope.end).find(isLandmark);
+    if (landmark) {
+      return [landmark, scope];
+    }
+  }
+
+  return [index.entries[0]!, index.entries[0]!];
+}
+
+function findTarget(index: ContentIndex, [target, landmark, levels, needsLandmark, ordinal, count]: Anchor): Entry | undefined {
+  const [equals, landmarks] = [index.find(target), index.find(landmark).slice(0, LANDMARKS_MAX)];
+  const scopes = [...new Set(landmarks.flatMap(entry => pathOf(entry)[levels] ?? []))];
+  const inScope = landmarks.length > 0 || needsLandmark ? scopes.flatMap(scope => equals.filter(entry => contains(scope, entry))) : equals;
+  return inScope.length === count ? inScope[ordinal] : undefined;
+}
+
+/** Stops at an element that can escape from its containers, such as a menu. */
+function isClipped({ node, parent }: Entry, x: number, y: number): boolean {
+  const { overflowY, position } = getComputedStyle(node as Element);
+  return (overflowY !== "visible" && !isInside((node as Element).getBoundingClientRect(), x, y))
+    || (!!parent && position !== "absolute" && position !== "fixed" && isClipped(parent, x, y));
+}
+
+const boxOf = ({ node }: Entry, character: number): DOMRect | undefined =>
+  (node instanceof Text ? boxesOf(node, character) : node.getClientRects())[0];
+
+const isInside = ({ left, right, top, bottom }: DOMRect, x: number, y: number): boolean => x >= left && x < right && y >= top && y < bottom;
+
+const toScale = (fraction: number): number => Math.round(Math.min(Math.max(fraction || 0, 0), 1) * SCALE);
