@@ -9,7 +9,8 @@ public sealed class SlowSocketClientTests
     [Fact]
     public async Task A_stalled_client_delays_no_other_client_and_catches_up_when_it_resumes()
     {
-        await using var node = await HostNode.StartAsync();
+        // On real time, a busy machine would reach the timeouts for a stalled or silent client first.
+        await using var node = await HostNode.StartAsync(services => services.AddSingleton<TimeProvider>(new FakeTimeProvider()), []);
         using var fast = await SocketClient.ConnectAsync(node.Url);
         using var slow = await SocketClient.ConnectSlowAsync(node.Url);
         await slow.SendAsync($$"""["1","1","{{Room}}","phx_join",{}]""");

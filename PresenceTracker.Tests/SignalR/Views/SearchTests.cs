@@ -35,8 +35,7 @@ public sealed class SearchTests : ViewTest
     {
         Access.HiddenKeysByViewer["viewer"] = ["abe", "azzam"];
         var app = await StartSearchableAsync();
-        foreach (var keys in Enumerable.Range(0, 49_998).Chunk(1_000))
-            await NameAsync(app, [.. keys.Select(key => ($"{key}", "Ann", (string?)null))]);
+        await TrackAndIndexAsync(app, 49_998, "Ann");
         await NameAsync(app, ("abe", "Abe", "admin"), ("ayla", "Ayla", "admin"), ("azra", "Azra", "admin"), ("azzam", "Azzam", "admin"));
         var query = JsonNode.Parse("""{"topic":"room:1","limit":5,"search":"a","group":"admin"}""")!;
         var page = await (await ConnectAsync(app)).OpenAsync("view", query);
@@ -65,8 +64,7 @@ public sealed class SearchTests : ViewTest
         // The cost of examining 50,000 words, in writes to clients.
         const int CostOfOneSearch = 250;
         var app = await StartSearchableAsync();
-        foreach (var keys in Enumerable.Range(0, 50_100).Chunk(1_000))
-            await NameAsync(app, [.. keys.Select(key => ($"{key}", "Ann", (string?)null))]);
+        await TrackAndIndexAsync(app, 50_100, "Ann");
         var (cost, markers) = (0, 0);
         var engine = new ViewEngine(app.Tracker.Views.Source with { PauseAfter = Record });
         var page = ViewQuery.ForPage(Room, 0, 1, "name").WithGroupBy("role").WithSearch("a");
@@ -109,8 +107,7 @@ public sealed class SearchTests : ViewTest
     public async Task A_whole_name_is_found_beyond_the_limit_of_candidates_and_moves_to_the_top_of_an_open_page()
     {
         var app = await StartSearchableAsync();
-        foreach (var keys in Enumerable.Range(0, 50_100).Chunk(1_000))
-            await NameAsync(app, [.. keys.Select(key => ($"{key}", "Al Lee Mar", (string?)null))]);
+        await TrackAndIndexAsync(app, 50_100, "Al Lee Mar");
         var page = await (await ConnectAsync(app)).OpenAsync(
             "view",
             JsonNode.Parse("""{"topic":"room:1","limit":2,"search":"mar lee"}""")!
@@ -154,8 +151,7 @@ public sealed class SearchTests : ViewTest
     {
         Access.HiddenKeysByViewer["viewer"] = ["hidden"];
         var app = await StartSearchableAsync();
-        foreach (var keys in Enumerable.Range(0, 49_999).Chunk(1_000))
-            await NameAsync(app, [.. keys.Select(key => ($"{key}", "Anna", (string?)null))]);
+        await TrackAndIndexAsync(app, 49_999, "Anna");
         await NameAsync(app, ("hidden", "Ann", null), ("last", "Annika", "admin"));
 
         Assert.Equal("last of 1", await GetAsync(app, "search=ann&group=admin"));
@@ -217,6 +213,14 @@ public sealed class SearchTests : ViewTest
             Assert.Equal($"{found} of 1", await GetAsync(app, $"search={Uri.EscapeDataString(text)}"));
         foreach (var text in (string[])[" ", "-", "\u0301"])
             Assert.Equal("dots of 4", await GetAsync(app, $"search={Uri.EscapeDataString(text)}"));
+    }
+
+    // Indexing so many names can outlast a client call's timeout on a busy machine. This subscription has none, and keeps the shared index.
+    private async Task TrackAndIndexAsync(HubApp app, int count, string name)
+    {
+        foreach (var keys in Enumerable.Range(0, count).Chunk(1_000))
+            await NameAsync(app, [.. keys.Select(key => ($"{key}", name, (string?)null))]);
+        DisposeAfterTest(await app.Tracker.SubscribeViewAsync(ViewQuery.ForPage(Room, 0, 1, "name").WithGroupBy("role").WithSearch("zzz")));
     }
 
     private static async Task NameAsync(HubApp app, params (string Key, string Name, string? Role)[] users) =>
