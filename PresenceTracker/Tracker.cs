@@ -3,7 +3,6 @@ using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Leases;
 using PresenceTracker.Load;
-using PresenceTracker.Messages;
 using PresenceTracker.Owners;
 using PresenceTracker.Reading;
 using PresenceTracker.Subscriptions;
