@@ -34,7 +34,7 @@ public sealed class ManualSnippetTests(ClusterOfOne cluster) : IClassFixture<Clu
         var runs = pieces
             .Where(piece => !piece.Snippet.ConfiguresApplication)
             .Select(piece => (piece.Snippet, Run: piece.Method("RunAsync")))
-            .ToLookup(run => run.Snippet.Text.Contains("await foreach", StringComparison.Ordinal));
+            .ToLookup(run => run.Snippet.Text.Split('\n').Any(line => line.StartsWith("await foreach", StringComparison.Ordinal)));
         var endless = runs[true].Select(run => (run.Snippet, Run: run.Run())).ToList();
         foreach (var (snippet, run) in runs[false])
         {
