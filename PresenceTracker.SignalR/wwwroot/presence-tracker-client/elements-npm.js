@@ -1168,9 +1168,11 @@ var Avatar = class {
     this.#face.replaceChildren(this.#initials);
     if (url) {
       const picture = Object.assign(new Image(), { alt: "", part: "picture", referrerPolicy: "no-referrer", draggable: false, src: url });
-      const show = () => url === this.#url && picture.complete && picture.naturalWidth > 0 && this.#face.replaceChildren(picture);
+      const show = () => url === this.#url && this.#face.replaceChildren(picture);
       picture.addEventListener("load", show);
-      show();
+      if (picture.complete && picture.naturalWidth > 0) {
+        show();
+      }
     }
   }
 };

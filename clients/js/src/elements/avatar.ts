@@ -66,9 +66,11 @@ export class Avatar {
     this.#face.replaceChildren(this.#initials);
     if (url) {
       const picture = Object.assign(new Image(), { alt: "", part: "picture", referrerPolicy: "no-referrer", draggable: false, src: url });
-      const show = () => url === this.#url && picture.complete && picture.naturalWidth > 0 && this.#face.replaceChildren(picture);
+      const show = () => url === this.#url && this.#face.replaceChildren(picture);
       picture.addEventListener("load", show);
-      show(); // A cached picture must not flicker after a swap.
+      if (picture.complete && picture.naturalWidth > 0) {
+        show(); // A cached picture must not flicker after a swap.
+      }
     }
   }
 }
