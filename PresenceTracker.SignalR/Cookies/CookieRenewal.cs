@@ -79,10 +79,8 @@ internal sealed class CookieRenewal(CookieAuthenticationHandler handler, HttpCon
             ? ReadSavedAsync()
             : Task.FromResult((MayHaveWaited && recent.IsReplaced(_cookie)) || HasSignedOut() ? null : _original);
 
-    // Without a sign-in ID, the user's other devices reconnect and are rejected too. They must still save their rotated tokens.
-    private bool HasSignedOut() =>
-        SignOuts.RefusalOf(context) is not null
-        && (SignOuts.SignInIdOf(context.User) != "" || (MayHaveWaited && context.Response.StatusCode != StatusCodes.Status401Unauthorized));
+    // Without a sign-in ID, the request may be from another device of the user, which must still save its rotated token.
+    private bool HasSignedOut() => SignOuts.SignInIdOf(context.User) != "" && SignOuts.RefusalOf(context) is not null;
 
     // Read again, because the application's events change the handler's copy in place.
     private async Task<TicketState?> ReadSavedAsync()

@@ -86,7 +86,7 @@ public sealed class SignOutTests : WebServerTest
 
     [Theory]
     [InlineData("laptop", "laptop", false)]
-    [InlineData("", "", false)]
+    [InlineData("", "", true)]
     [InlineData("laptop", "phone", true)]
     public async Task A_poll_saves_rebuilt_claims_unless_its_sign_in_has_ended_on_another_node(string ended, string polling, bool isSaved)
     {
