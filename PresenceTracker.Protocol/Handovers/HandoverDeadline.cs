@@ -3,8 +3,8 @@ namespace PresenceTracker.Protocol.Handovers;
 /// <summary>Decides how long a shutdown waits for the leases that a shard held when the handover was requested.</summary>
 internal sealed class HandoverDeadline
 {
-    // Covers a silent receiver, and then a slow peer.
-    private static readonly TimeSpan WithoutProgress = TimeSpan.FromSeconds(4);
+    // Covers a receiver that accepts and then stalls: 3 s for its presences, 1 s for a repeated offer, and the offer to the next peer.
+    private static readonly TimeSpan WithoutProgress = TimeSpan.FromSeconds(4.5);
 
     // An application that keeps tracking new leases never lets the handover become idle.
     private static readonly TimeSpan AfterLastRelease = TimeSpan.FromSeconds(1);

@@ -18,6 +18,7 @@ internal sealed class LeaseHandover
     private readonly ReplicationWaits _waits;
     private readonly RelayedWrites _writes;
     private readonly List<LeaseHandoverRequested> _requests = [];
+    private readonly LookupTable<PresenceId, bool> _counted = new();
     private ReplicationCore _core;
     private HandoverDeadline? _deadline;
     private Tick? _tick;
@@ -147,8 +148,15 @@ internal sealed class LeaseHandover
 
     private void CompleteRequests()
     {
-        var remaining = _deadline?.Leases.Count(id => _core.Set.Listing.NewestOf(id)?.Replica == _core.Self) ?? 0;
-        _requests.ForEach(request => request.Complete(remaining));
+        // Each lease is counted once, although it can remain both at the withdrawal and when the node leaves.
+        foreach (var request in _requests)
+        {
+            var remaining = _deadline?.Leases.FindAll(id => _core.Set.Listing.NewestOf(id)?.Replica == _core.Self && !_counted.Contains(id))
+                ?? [];
+            remaining.ForEach(id => _counted[id] = true);
+            request.Complete(remaining.Count);
+        }
+
         _requests.Clear();
         _deadline = null;
     }
@@ -156,6 +164,11 @@ internal sealed class LeaseHandover
     private void Release(ReplicationWait wait, IPartContext context)
     {
         wait.Leases.RemoveAll(_offers.IsPending);
+
+        // If a relayed write fails, the local presence is its only copy.
+        if (wait.Leases.FindAll(_writes.IsRelaying) is { Count: > 0 } relaying)
+            _waits.Add(wait with { Leases = relaying });
+        wait.Leases.RemoveAll(_writes.IsRelaying);
         if (wait.Leases.Count == 0)
             return;
 

@@ -17,6 +17,7 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
 
     private readonly OrderedDictionary<PresenceId, (NodeId? Receiver, int Term, int Retries)> _offered = [];
     private readonly LookupTable<PresenceId, TimeSpan> _requestedGraces = new();
+    private readonly LookupTable<PresenceId, bool> _unrelayed = new();
     private readonly Queue<PresenceId> _queue = [];
 
     // The leases that no receiver has accepted. The value is true while one is in the queue, and false while it is in flight.
@@ -44,6 +45,13 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
         if (operation is WriteOperation.Track track)
             _requestedGraces[track.Id] = track.LeaveGrace;
         Add(operation.Id);
+    }
+
+    /// <summary>Queues a lease whose new holder has not answered a renewal. The next offer takes it from that holder.</summary>
+    public void AddUnrelayed(PresenceId id)
+    {
+        _unrelayed[id] = true;
+        Add(id);
     }
 
     public void Add(PresenceId id)
@@ -76,6 +84,7 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
         _inFlight = null;
         ids.RemoveAll(id => _pending.TryGet(id, out var isQueued) && isQueued);
         ids.ForEach(id => _pending.Remove(id));
+        ids.ForEach(id => _unrelayed.Remove(id));
         return ids;
     }
 
@@ -137,9 +146,10 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
             var (renewedAt, duration) = core.Leases.RenewalOf(id);
             var retries = _offered.TryGetValue(id, out var earlier) && earlier.Term == own.Term ? earlier.Retries + 1 : 0;
             _offered[id] = (receiver, own.Term, retries);
+            var term = _unrelayed.Contains(id) ? Math.Max(own.Term + retries, core.Set.Listing.NewestOf(id)!.Term) : own.Term;
             bytes += own.EncodedBytesMax;
             leases.Add(
-                new OfferedLease(id, own.Meta, duration, renewedAt + duration + clockLead, own.Term)
+                new OfferedLease(id, own.Meta, duration, renewedAt + duration + clockLead, term)
                 {
                     Retries = retries,
                     LeaveGrace = _requestedGraces.TryGet(id, out var grace) ? grace : own.LeaveGrace,

@@ -17,8 +17,11 @@ internal sealed class RelayedWrites(HandoverPeers peers, LeaseOffers offers)
     private static readonly TimeSpan AnyDuration = TimeSpan.FromSeconds(1);
 
     private readonly List<WaitingWrite> _waiting = [];
+    private readonly LookupTable<PresenceId, int> _callsInFlight = new();
 
     public bool IsEmpty => _waiting.TrueForAll(write => write.IsAnswered);
+
+    public bool IsRelaying(PresenceId id) => _callsInFlight.Contains(id);
 
     /// <summary>Takes a request that the shard has applied, and completes it now or later.</summary>
     public void Add(ShardRequest request, ImmutableArray<WriteResult> results, PresenceSet set, MonotonicTime now, IPartContext context)
@@ -43,6 +46,7 @@ internal sealed class RelayedWrites(HandoverPeers peers, LeaseOffers offers)
             }
         }
 
+        calls.ForEach(call => _callsInFlight.GetOrAddRef(call.Call.Id)++);
         foreach (var ofReason in calls.GroupBy(call => ReasonOf(request.Operations[call.Index])))
         {
             var removal = ofReason.Key is { } reason ? new HolderCall(HolderAction.Remove, [], reason) : null;
@@ -63,7 +67,13 @@ internal sealed class RelayedWrites(HandoverPeers peers, LeaseOffers offers)
         foreach (var ((index, _, call), answer) in step.Calls.Zip(step.Answers))
         {
             write.Merge(index, call, answer);
-            if (!call.IsEnd && answer is null or { Status: TrackStatus.NotTracked })
+            if (--_callsInFlight.GetOrAddRef(call.Id) == 0)
+                _callsInFlight.Remove(call.Id);
+
+            // Only a renewal may take the lease from a silent holder, because an update lacks the expiry that the holder knows.
+            if (call is { IsEnd: false, IsUpdate: false } && answer is null)
+                offers.AddUnrelayed(call.Id);
+            else if (!call.IsEnd && answer is null or { Status: TrackStatus.NotTracked })
                 offers.Add(call.Id);
         }
 

@@ -14,6 +14,9 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     // Keeps a lease that is tracked just before a withdrawal listed until its offer has arrived.
     private static readonly TimeSpan ProvisionalGrace = TimeSpan.FromSeconds(1);
 
+    // Two offers of one renewal can differ by a message's delay. A caller's next renewal follows an unrelayed write by at least 0.5 s.
+    private static readonly TimeSpan OfferClockError = TimeSpan.FromMilliseconds(250);
+
     private readonly LookupTable<PresenceId, (MonotonicTime At, TimeSpan Duration)> _renewals = new();
     private readonly EndedLeases _ended = new(options.EndedLeasesMax, options.EndedLeasesKeptFor);
     private int _forgotten;
@@ -61,7 +64,8 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
         var renewedAt = new MonotonicTime(Math.Min(lease.ExpiresAt.Ticks - lease.Duration.Ticks, now.Ticks));
         var hasEnded = lease.ExpiresAt <= now || _ended.EndOf(id, lease.Term, now)?.At > renewedAt;
         var hasNewerHolder = set.Listing.NewestOf(id)?.Term > lease.Term;
-        if (now > takeOver.Until || hasEnded || hasNewerHolder)
+        var isRenewedSince = set.GetLocal(id)?.Term == lease.Term && RenewedAt(id) - renewedAt > OfferClockError;
+        if (now > takeOver.Until || hasEnded || hasNewerHolder || isRenewedSince)
             return new TrackResult(TrackStatus.NotTracked, null);
 
         // The offer can arrive before the sender's presence, so this node may not know its term, and may still have an older presence.

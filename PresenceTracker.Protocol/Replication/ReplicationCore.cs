@@ -184,7 +184,7 @@ public sealed class ReplicationCore
             if (operation is WriteOperation.Expire expired && result.Status == TrackStatus.Untracked)
                 _silentOwners.Add(expired.Id, expired.RenewedAt);
             if (operation is WriteOperation.Release && result.Status == TrackStatus.Untracked)
-                _silentOwners.Add(operation.Id, Leases.RenewedAt(operation.Id)); // A handover is no sign of life.
+                OnLeaseReplaced(operation.Id, now);
             _silentOwners.OnEnded(operation.Id, now);
             Leases.Forget(operation.Id);
             return new WriteResult(result, null, default);
@@ -203,7 +203,7 @@ public sealed class ReplicationCore
             WriteOperation.Track { IsLease: true } track => Leases.Track(track, now),
             WriteOperation.Track track => Track(track),
             WriteOperation.Renew renew => Leases.Renew(renew, now),
-            WriteOperation.TakeOver takeOver => Leases.TakeOver(takeOver, now),
+            WriteOperation.TakeOver takeOver => TakeOver(takeOver, now),
             WriteOperation.Release release => Leases.Release(release),
             WriteOperation.Expire expire => Leases.Expire(expire),
             WriteOperation.EndLease end => Leases.End(end, now),
@@ -215,6 +215,22 @@ public sealed class ReplicationCore
             WriteOperation.Disconnect disconnect => Disconnect(disconnect, now),
             _ => throw new InvariantViolationException($"{operation.GetType()} is not a write operation."),
         };
+
+    private TrackResult TakeOver(WriteOperation.TakeOver takeOver, MonotonicTime now)
+    {
+        var isHeld = Set.GetLocal(takeOver.Id) is not null;
+        var result = Leases.TakeOver(takeOver, now);
+        if (isHeld && result.Status == TrackStatus.Tracked)
+            OnLeaseReplaced(takeOver.Id, now);
+        return result;
+    }
+
+    // A takeover is no sign of life, so the replaced presence was last seen at its last renewal.
+    private void OnLeaseReplaced(PresenceId id, MonotonicTime now)
+    {
+        _silentOwners.Add(id, Leases.RenewedAt(id));
+        _silentOwners.OnEnded(id, now);
+    }
 
     private TrackResult Disconnect(WriteOperation.Disconnect disconnect, MonotonicTime now)
     {
@@ -397,7 +413,14 @@ public sealed class ReplicationCore
     /// <param name="answers">The responses to the callers whose writes ran in this batch.</param>
     private void CompleteBatch(MonotonicTime now, List<ReplicationEffect> effects, ReadOnlySpan<ReplicationEffect> answers = default)
     {
-        var batch = _silentOwners.Annotate(Set.CompleteBatch(), now);
+        var batch = Set.CompleteBatch();
+        foreach (var id in batch.EndedAutomatically)
+        {
+            if (Leases.RenewalOf(id) != default)
+                OnLeaseReplaced(id, now);
+        }
+
+        batch = _silentOwners.Annotate(batch, now);
         Publish(batch, effects);
         Leases.BatchCompleted(batch, now, effects);
 

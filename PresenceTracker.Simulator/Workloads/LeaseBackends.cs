@@ -6,10 +6,12 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
 {
     public static readonly TimeSpan AgeAtHandover = TimeSpan.FromSeconds(4);
 
-    // A call that takes this long has met a silent holder. The guarantees allow such a write to be lost.
+    // A call that takes this long has met a silent holder. The takeover that follows can still be in progress.
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan TakeoverMax = TimeSpan.FromSeconds(2);
 
     private readonly List<SimulatedNode> _avoided = [];
+    private readonly List<SimulatedNode> _stopping = [];
 
     // With large metas, a handover needs several messages.
     private readonly string _padding = new('x', prng.Pick<int>([0, 2_000]));
@@ -32,6 +34,7 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
 
     public void WriteSoon(SimulatedNode stopping)
     {
+        _stopping.Add(stopping);
         Create(stopping, NextDuration());
         foreach (var lease in leases.Values.Where(_ => prng.Chance(0.4)))
             cluster.Events.After(NextDelay(), () => Write(lease, stopping));
@@ -104,12 +107,24 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
         node.Forwarding.Write([operation], results =>
         {
             cluster.Trace.Write(node, $"gets {results?[0].Status} for {lease.Id}");
-            if (results is null or [{ Status: TrackStatus.Unanswered }] || cluster.Events.Now - began >= Silence)
+            if (results is null or [{ Status: TrackStatus.Unanswered }])
                 return;
 
             // The guarantees do not cover an end within a round trip of a takeover, so the backend pauses after one.
             var isTakeover = !isFirst && results[0].Status == TrackStatus.Tracked;
-            cluster.Events.After(isTakeover ? Silence : TimeSpan.Zero, () =>
+            var duration = cluster.Events.Now - began;
+
+            // Nor do they decide between a takeover from a silent holder and that holder's own offer, which can have the same term.
+            if (isTakeover && duration >= Silence && !_stopping.Contains(node))
+                return;
+
+            if (operation is WriteOperation.Track)
+                lease.RenewalDuration = duration;
+            var pause =
+                duration >= Silence ? TakeoverMax
+                : isTakeover ? Silence
+                : TimeSpan.Zero;
+            cluster.Events.After(pause, () =>
             {
                 lease.WrittenAt = cluster.Events.Now;
                 then();
@@ -127,6 +142,9 @@ internal sealed record ExpectedLease(PresenceId Id, bool IsInvisible, long Since
 
     /// <summary>The last renewal, in UTC ticks.</summary>
     public long SeenAt { get; set; }
+
+    /// <summary>How long the last renewal took. It took effect at some time during that call.</summary>
+    public TimeSpan RenewalDuration { get; set; }
 
     /// <summary>When the last call completed; null while its outcome is unknown.</summary>
     public MonotonicTime? WrittenAt { get; set; }

@@ -80,6 +80,20 @@ public sealed class LeaseHandoverTests : VirtualHostsTest
     }
 
     [Fact]
+    public async Task A_renewal_on_a_withdrawn_node_takes_effect_although_the_receiver_is_unreachable()
+    {
+        var (stopping, receiver) = await WithdrawAsync();
+        var third = StartNode(options => options.Seeds.Add(receiver.Self.Address)).Tracker;
+        await Time.AdvanceAsync(Seconds(3));
+        InMemoryTransport.Of(stopping).Partition(InMemoryTransport.Of(receiver));
+
+        await Time.RunAsync(stopping.TrackOrUpdateAsync(Room, "bot", LongLease, Away));
+        await Time.AdvanceAsync(Seconds(5));
+
+        Assert.All([receiver, third], node => Assert.Equal($"{Away}", $"{Assert.Single(node.GetByKey(Room, "bot")).Meta}"));
+    }
+
+    [Fact]
     public async Task A_new_lease_is_on_a_peer_when_the_call_on_a_withdrawn_node_returns()
     {
         var (stopping, peer) = await WithdrawAsync();

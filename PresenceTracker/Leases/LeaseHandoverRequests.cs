@@ -11,8 +11,6 @@ internal sealed class LeaseHandoverRequests(NodeRuntime runtime)
     // The shards keep their own deadline. This one covers a shard that does not respond.
     private static readonly TimeSpan Timeout = LeaseHandoverRequested.Timeout + TimeSpan.FromSeconds(1);
 
-    private int _reported;
-
     /// <summary>Never fails. Does nothing unless the option is on.</summary>
     public async Task RunAsync()
     {
@@ -23,10 +21,8 @@ internal sealed class LeaseHandoverRequests(NodeRuntime runtime)
         Task ended = Task.WhenAny(Task.WhenAll(shards), runtime.Lifecycle.Terminated);
         await ended.WaitAsync(Timeout, runtime.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-        // The leases that remained at the withdrawal are counted again when the node leaves.
-        var remaining = shards.Where(shard => shard.IsCompleted).Sum(shard => shard.Result);
-        if (remaining - Interlocked.Exchange(ref _reported, remaining) is > 0 and var added)
-            runtime.Events.Log.LeaseHandoverFailed(added);
+        if (shards.Where(shard => shard.IsCompleted).Sum(shard => shard.Result) is > 0 and var remaining)
+            runtime.Events.Log.LeaseHandoverFailed(remaining);
     }
 
     private Task<int> AskAsync(int shard)
