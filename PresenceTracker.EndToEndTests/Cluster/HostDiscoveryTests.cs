@@ -27,6 +27,28 @@ public sealed class HostDiscoveryTests(ITestOutputHelper output)
         );
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task With_WaitForPeers_and_multicast_a_Host_waits_for_a_second_one(bool meetsOnlyThroughSeeds)
+    {
+        var group = $"239.255.40.53:{FreePorts.Take()}";
+        string[] multicast = ["--wait-for-peers", "--discovery-multicast", "--token", Token, "--discovery-multicast-group"];
+        await using var first = HostProcess.Launch(new(FreePorts.Take(), FreePorts.Take(), [], [.. multicast, group]));
+        await AssertWaitsAsync(first);
+
+        string[] path = meetsOnlyThroughSeeds ? [$"239.255.40.53:{FreePorts.Take()}", "--seeds", first.NodeAddress] : [group];
+        await using var second = await HostProcess.StartAsync([.. multicast, .. path]);
+
+        await first.ReadyAsync();
+    }
+
+    private static async Task AssertWaitsAsync(HostProcess host)
+    {
+        await Expect.UntilAsync(() => host.Log.Contains("waiting for peers", StringComparison.Ordinal), "the warning about the wait");
+        Assert.False(await host.IsReadyAsync());
+    }
+
     /// <returns>The time from when the last Host was listening until all Hosts knew each other.</returns>
     private static async Task<TimeSpan> FormClusterAsync(string method)
     {

@@ -74,7 +74,7 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerAct
             FanOut = settings.GossipFanOut,
             RequiredPeers =
                 !settings.WaitForPeers ? PeerRequirement.None
-                : settings.HasDiscovery ? PeerRequirement.AllSeeds
+                : settings.HasLookup ? PeerRequirement.AllSeeds
                 : PeerRequirement.AnyPeer,
         };
 }

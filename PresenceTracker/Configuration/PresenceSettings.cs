@@ -363,8 +363,8 @@ public sealed partial class PresenceSettings
             (TransportConfig.Option, Transport?.Name ?? "")
         );
 
-    /// <summary>Whether the node looks up other nodes, as opposed to having only fixed seeds.</summary>
-    internal bool HasDiscovery => DiscoverySettings().Any(setting => setting.Key != "presence.seeds");
+    /// <summary>Whether a lookup can name all running nodes. Fixed seeds and multicast cannot.</summary>
+    internal bool HasLookup => DiscoverySettings().Any(setting => setting.Key is not ("presence.seeds" or "presence.discovery.multicast"));
 
     /// <summary>Returns the settings that are set and that require Akka.Cluster, with their values.</summary>
     internal ImmutableArray<(string Key, string Value)> AkkaClusterSettings() =>
