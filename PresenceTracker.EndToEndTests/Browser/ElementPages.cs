@@ -2,6 +2,7 @@ using System.Security.Claims;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.FileProviders;
 using Microsoft.Playwright;
+using PresenceTracker.EndToEndTests.Clients;
 
 namespace PresenceTracker.EndToEndTests.Browser;
 
@@ -39,6 +40,26 @@ internal static class ElementPages
         return Eventually.HoldsAsync($"the avatars '{expected}'", Expect.WaitTimeout, async () =>
             await page.EvaluateAsync<string>(Read) is var shown && shown == expected ? null : $"'{shown}'"
         );
+    }
+
+    public static Task ShowsCursorOnAsync(this IPage page, string selector, string name)
+    {
+        const string Read = """
+            target => [...document.querySelector("presence-cursors").shadowRoot.querySelectorAll("[part=cursor]")].filter(cursor => {
+              const [{ x, y }, { left, right, top, bottom }] = [cursor.getBoundingClientRect(), target.getBoundingClientRect()];
+              return x >= left && x <= right && y >= top && y <= bottom;
+            }).map(cursor => cursor.ariaLabel).join()
+            """;
+        return Eventually.HoldsAsync($"the cursor of {name} on '{selector}'", Expect.WaitTimeout, async () =>
+            await page.Locator(selector).EvaluateAsync<string>(Read) is var shown && shown == name ? null : $"'{shown}'"
+        );
+    }
+
+    public static async Task PassesAxeAsync(this IPage page)
+    {
+        await ThirdPartyClients.InstalledAsync();
+        await page.EvaluateAsync(Repository.Read(ThirdPartyClients.Folder, "node_modules", "axe-core", "axe.min.js"));
+        Assert.Equal("[]", await page.EvaluateAsync<string>("axe.run().then(result => JSON.stringify(result.violations))"));
     }
 
     /// <param name="error">A part of the error's message.</param>

@@ -13,7 +13,8 @@ internal sealed class SocketTraffic
 
     public ConcurrentQueue<string> Received { get; } = new();
 
-    public int CallsOf(string method) => Sent.Count(frame => frame.Contains($"\"target\":\"{method}\"", StringComparison.Ordinal));
+    /// <remarks>One frame can have several calls.</remarks>
+    public int CallsOf(string method) => Sent.Sum(frame => frame.AsSpan().Count($"\"target\":\"{method}\""));
 
     public Task RecordAsync(IPage page)
     {

@@ -27,7 +27,7 @@ public sealed class ElementPageTests(Chromium chromium) : ElementTest(chromium)
         await Assertions.Expect(ann.Locator("[part=face]").First).ToHaveCSSAsync("width", "32px");
         Assert.Empty(Logged);
 
-        await PassesAxeAsync(ann);
+        await ann.PassesAxeAsync();
         await Screenshots.TakeAsync(ann, "elements");
     }
 

@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Playwright;
-using PresenceTracker.EndToEndTests.Clients;
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Access;
 
@@ -91,13 +90,6 @@ public abstract class ElementTest(Chromium chromium) : IClassFixture<Chromium>, 
     {
         foreach (var indexes in Enumerable.Range(0, count).Chunk(1000))
             await Task.WhenAll(indexes.Select(index => TrackAsync($"u{index:D6}", new { name = $"User {index}" }, topic)));
-    }
-
-    private protected static async Task PassesAxeAsync(IPage page)
-    {
-        await ThirdPartyClients.InstalledAsync();
-        await page.EvaluateAsync(Repository.Read(ThirdPartyClients.Folder, "node_modules", "axe-core", "axe.min.js"));
-        Assert.Equal("[]", await page.EvaluateAsync<string>("axe.run().then(result => JSON.stringify(result.violations))"));
     }
 
     private protected Task LogsAsync(string text) =>

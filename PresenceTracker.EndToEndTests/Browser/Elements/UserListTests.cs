@@ -37,7 +37,7 @@ public sealed class UserListTests(Chromium chromium, ITestOutputHelper output) :
         Assert.Equal(0, await page.EvaluateAsync<int>("events"));
         await TrackAsync("dan");
         await Assertions.Expect(page.Locator("[part=name]")).ToHaveTextAsync(["Ann Lee", "<b>Bob</b>", "cat", "dan", "zoe"]);
-        await PassesAxeAsync(page);
+        await page.PassesAxeAsync();
         await Screenshots.TakeAsync(page, "user-list");
         Assert.Empty(Logged);
     }
@@ -112,7 +112,41 @@ public sealed class UserListTests(Chromium chromium, ITestOutputHelper output) :
     }
 
     [BrowserFact]
-    public async Task The_list_scrolls_as_far_as_the_server_allows_and_then_says_so()
+    public async Task Every_count_of_a_long_table_is_a_plain_label_if_the_server_allows_only_the_first_users()
+    {
+        AllowsView = query => !query.TryGetProperty("offset", out var offset) || offset.GetInt32() == 0;
+
+        var page = await OpenAsync("ann", await FillRowsAsync(15, max: 1));
+
+        await Assertions.Expect(page.GetByRole(AriaRole.Img, new() { Name = "1 more" })).ToHaveCountAsync(15);
+    }
+
+    [BrowserFact]
+    public async Task A_denial_of_the_next_users_or_a_last_seen_time_requests_no_token_and_does_not_reconnect()
+    {
+        const string NewTokens = $$"""
+            <script type="module">
+              import { configure } from "{{Script}}";
+              window.tokens = 0;
+              configure({ getToken: () => `token-${++window.tokens}` });
+            </script>
+            """;
+        AllowsView = query => !query.TryGetProperty("offset", out var offset) || offset.GetInt32() == 0;
+        await TrackUsersAsync(3);
+        var page = await OpenAsync("ann", $"{Joined}<presence-status topic=room user=secret></presence-status>", NewTokens);
+        await Assertions.Expect(page.GetByRole(AriaRole.Img, new() { Name = "3 more" })).ToBeVisibleAsync();
+        await TrackAsync("secret");
+        await Assertions.Expect(page.Locator("presence-status")).ToHaveTextAsync("Online");
+
+        Assert.Equal((1, 1), (await page.EvaluateAsync<int>("tokens"), Traffic.Sockets));
+
+        // An element cannot do without its own data, so a new token is worth a try.
+        await page.EvaluateAsync("document.querySelector('presence-status').removeAttribute('topic')");
+        await page.WaitForFunctionAsync("tokens > 1");
+    }
+
+    [BrowserFact]
+    public async Task The_list_scrolls_as_far_as_the_server_allows_and_then_shows_an_error()
     {
         AllowsView = query => query.GetProperty("offset").GetInt32() < 100;
         await TrackUsersAsync(300);
@@ -151,6 +185,11 @@ public sealed class UserListTests(Chromium chromium, ITestOutputHelper output) :
         await page.EvaluateAsync("html => document.body.insertAdjacentHTML('beforeend', html)", string.Concat(added));
 
         await page.WaitForFunctionAsync("document.querySelectorAll(':state(active)').length === 100");
+
+        await page.EvaluateAsync("document.querySelector('main').remove()");
+        await Expect.UntilAsync(() => Traffic.CallsOf("UnwatchPresenceView") >= 20, "both views of each row to be closed");
+        await page.EvaluateAsync("document.body.insertAdjacentHTML('beforeend', '<presence-avatars topic=row:0 max=11>')");
+        await Assertions.Expect(page.GetByLabel("zoe is editing")).ToHaveCountAsync(1);
     }
 
     private static async Task TapAsync(ILocator target)

@@ -150,6 +150,7 @@ function openView(client, request) {
 function updateView(view, requests) {
   const request = requests[0];
   const names = requests.flatMap((each) => each.kind === "page" ? [] : each.names);
+  view.setOptional(requests.every((each) => each.isOptional));
   if (request.kind === "page") {
     view.setRange(request.range);
   } else if (request.kind === "keys") {
@@ -389,8 +390,8 @@ var PresenceStore = class {
     return this.#add(this.views.requests, request);
   }
   /** Tracks whether the keys (user IDs) are online, until the returned function is called. */
-  addKeys(keys, { withLastSeen = false } = {}) {
-    return this.#add(this.#keyRequests, { keys, withLastSeen });
+  addKeys(keys, { withLastSeen = false, isOptional = false } = {}) {
+    return this.#add(this.#keyRequests, { keys, withLastSeen, isOptional });
   }
   snapshotOf(topic, mode) {
     const counterpart = this.#topics.get({ topic, mode: MODES[mode].sameDataAs })?.snapshot;
@@ -477,7 +478,7 @@ var PresenceStore = class {
     const json = JSON.stringify(requests);
     if (json !== this.#hookKeysJson) {
       this.#hookKeysJson = json;
-      client.friends.setHookKeys(requests.flatMap((request) => request.keys), this);
+      client.friends.setHookKeys(requests.flatMap((request) => request.keys), this, requests.every((request) => request.isOptional));
       this.lastSeen?.setKeys(requests.flatMap((request) => request.withLastSeen ? request.keys : []));
     }
   }
@@ -692,7 +693,8 @@ var Connector = class {
 
 // src/store/idle.ts
 import { TIMER_MAX_MS } from "./index.js";
-var INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel"];
+var FRAME_INPUT = "presence-frame-input";
+var INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel", FRAME_INPUT];
 function watchIdle(timeoutMs, report, hiddenMs) {
   if (typeof addEventListener !== "function") {
     return () => {
@@ -775,6 +777,7 @@ var Reader = class Reader {
   error;
   #connection;
   #user;
+  #isOptional = false;
   constructor(connection, user, requestIds = /* @__PURE__ */ new Set()) {
     this.requestIds = requestIds;
     this.#connection = connection;
@@ -821,10 +824,17 @@ var Reader = class Reader {
     const id = `${first.length} ${topic}`;
     this.#request(["overflowing", id], () => {
       overflowing.add(id);
-      return () => overflowing.delete(id);
+      return () => {
+        overflowing.delete(id);
+        this.#connection.hasReachedLimit &&= overflowing.size > 0;
+      };
     });
+    const withOwnView = [...overflowing].slice(0, NEXT_PAGES_MAX);
+    const hasOwnView = withOwnView.includes(id);
+    if (!hasOwnView && withOwnView.every((other) => this.#isDenied(["next", other]))) {
+      return void 0;
+    }
     return this.ifAllowed(["next", id], (next) => {
-      const hasOwnView = [...overflowing].indexOf(id) < NEXT_PAGES_MAX;
       if (hasReachedLimit || !hasOwnView && first.length >= PREVIEW_MAX) {
         return first;
       }
@@ -834,16 +844,16 @@ var Reader = class Reader {
   }
   /** The rows of the open list. Neither their delay nor their error changes the element's state. */
   range(topic, range2, listId) {
-    return this.#view({ kind: "page", topic, range: range2, hookId: `list ${listId}` })[1];
+    return this.#view({ kind: "page", topic, range: range2, hookId: `list ${listId}`, isOptional: true })[1];
   }
   /** Reads data that the element can do without. Once the server has denied it, returns undefined until the next connection. */
   ifAllowed(identity, read) {
     const { session } = this.#connection.client.reconciler;
-    const access = this.keep(identity, () => ({}));
     const reader = new Reader(this.#connection, this.#user, this.requestIds);
-    const result = session && session === access.deniedOn ? void 0 : read(reader);
+    reader.#isOptional = true;
+    const result = this.#isDenied(identity) ? void 0 : read(reader);
     if (session && reader.error && reader.error.code !== "LimitExceeded" && policyOf2(reader.error) !== "temporary") {
-      access.deniedOn = session;
+      this.#accessTo(identity).deniedOn = session;
       this.#connection.observer.changed();
     }
     return result;
@@ -859,11 +869,19 @@ var Reader = class Reader {
   }
   status(key) {
     const { store, client: { friends, reconciler } } = this.#connection;
-    const request = this.#request(["status", key], () => store.addKeys([key], { withLastSeen: true }));
+    const isOptional = this.#isOptional;
+    const request = this.#request(["status", key, isOptional], () => store.addKeys([key], { withLastSeen: true, isOptional }));
     const isServed = friends.subscription.serves(key);
     const isWaiting = !this.#isAnswered(key) || request.isCurrent && reconciler.isRestoring;
     this.#record(request, isServed && friends.subscription.hasState, isServed || isWaiting ? void 0 : friends.error);
     return { isOnline: store.isOnline(key), lastSeen: store.lastSeen?.get(key) };
+  }
+  #accessTo(identity) {
+    return this.keep(identity, () => ({}));
+  }
+  #isDenied(identity) {
+    const { deniedOn } = this.#accessTo(identity);
+    return !!deniedOn && deniedOn === this.#connection.client.reconciler.session;
   }
   #pageAfter(topic, offset) {
     const [request, view] = this.#view({ kind: "page", topic, range: { offset, limit: NEXT_USERS }, hookId: `after ${offset}` });
@@ -903,6 +921,7 @@ var Reader = class Reader {
   }
   #view(wanted) {
     const { store, observer, hasReachedLimit } = this.#connection;
+    wanted.isOptional ??= this.#isOptional;
     const view = store.views.get(wanted);
     if (view?.error?.code === "LimitExceeded" && !hasReachedLimit) {
       this.#connection.hasReachedLimit = true;
@@ -1950,6 +1969,12 @@ var ContentIndex = class {
   find(checksum) {
     return this.#byChecksum.get(checksum) ?? [];
   }
+  /** Searches the shorter list, because a table can have thousands of equal buttons, and a row only a few entries. */
+  findIn(scope, checksum) {
+    const equals = this.find(checksum);
+    const candidates = scope.end - scope.start < equals.length ? this.entries.slice(scope.start, scope.end) : equals;
+    return candidates.filter((entry) => entry.checksum === checksum && contains(scope, entry));
+  }
   /** The topmost element at a point of the viewport. Undefined if it is outside the root. */
   at(x, y) {
     let node = elementAt(this.#root.getRootNode(), x, y);
@@ -2040,7 +2065,7 @@ function anchorAt(index, x, y) {
   const row = closest(closest(target, CLICKABLE), ROWS);
   const [landmark, scope] = findLandmark(index, row ?? target);
   const equals = index.find(target.checksum);
-  const inScope = equals.filter((entry) => contains(scope, entry));
+  const inScope = index.findIn(scope, target.checksum);
   return [
     target.checksum,
     landmark.checksum,
@@ -2053,7 +2078,7 @@ function anchorAt(index, x, y) {
     toScale((y - top) / height)
   ];
 }
-function locate(index, anchor) {
+function locate(index, anchor, clips) {
   index.refresh();
   let target = findTarget(index, anchor);
   if (target && !target.node.isConnected) {
@@ -2068,7 +2093,7 @@ function locate(index, anchor) {
   const offset = (scaled, length) => Math.max(1, Math.min(scaled / SCALE * length, length - 1));
   const [clientX, clientY] = [box.left + offset(x, box.width), box.top + offset(y, box.height)];
   const element = target.node instanceof Text ? target.parent : target;
-  return isClipped(element, clientX, clientY) ? void 0 : { element, clientX, clientY };
+  return clipsOf(element, clips).every((clip) => isInside(clip, clientX, clientY)) ? { element, clientX, clientY } : void 0;
 }
 function isCovered(index, { element, clientX, clientY }) {
   if (!isInside(new DOMRect(0, 0, innerWidth, innerHeight), clientX, clientY)) {
@@ -2095,12 +2120,17 @@ function findLandmark(index, from) {
 function findTarget(index, [target, landmark, levels, needsLandmark, ordinal, count]) {
   const [equals, landmarks] = [index.find(target), index.find(landmark).slice(0, LANDMARKS_MAX)];
   const scopes = [...new Set(landmarks.flatMap((entry) => pathOf(entry)[levels] ?? []))];
-  const inScope = landmarks.length > 0 || needsLandmark ? scopes.flatMap((scope) => equals.filter((entry) => contains(scope, entry))) : equals;
+  const inScope = landmarks.length > 0 || needsLandmark ? scopes.flatMap((scope) => index.findIn(scope, target)) : equals;
   return inScope.length === count ? inScope[ordinal] : void 0;
 }
-function isClipped({ node, parent }, x, y) {
-  const { overflowY, position } = getComputedStyle(node);
-  return overflowY !== "visible" && !isInside(node.getBoundingClientRect(), x, y) || !!parent && position !== "absolute" && position !== "fixed" && isClipped(parent, x, y);
+function clipsOf(entry, clips) {
+  if (!clips.has(entry)) {
+    const element = entry.node;
+    const { overflowY, position } = getComputedStyle(element);
+    const outer = entry.parent && position !== "absolute" && position !== "fixed" ? clipsOf(entry.parent, clips) : [];
+    clips.set(entry, overflowY === "visible" ? outer : [...outer, element.getBoundingClientRect()]);
+  }
+  return clips.get(entry);
 }
 var boxOf = ({ node }, character) => (node instanceof Text ? boxesOf(node, character) : node.getClientRects())[0];
 var isInside = ({ left, right, top, bottom }, x, y) => x >= left && x < right && y >= top && y < bottom;
@@ -2348,8 +2378,9 @@ var PresenceCursorsElement = class extends TopicElement {
     clearTimeout(this.#followTimer);
     if (cursors.length > 0 && this.isConnected) {
       const box = this.#layer.getBoundingClientRect();
+      const clips = /* @__PURE__ */ new Map();
       const positions = cursors.map((cursor) => {
-        const point = locate(this.#content, cursor.pointer.anchor);
+        const point = locate(this.#content, cursor.pointer.anchor, clips);
         if (point && this.#hitTests.isAvailable) {
           this.#hitTests.spend(() => cursor.hitTest = { isCovered: isCovered(this.#content, point), at: performance.now() });
         }
@@ -2523,6 +2554,7 @@ var TypingInput = class {
     for (const frame of input instanceof HTMLIFrameElement ? [input] : Array.from(input?.querySelectorAll("iframe") ?? [])) {
       if (frame.contentDocument) {
         this.#listen(frame.contentDocument, EVENTS, this.#handle);
+        this.#listen(frame.contentDocument, EVENTS, reportFrameInput);
       } else if (frame === document.activeElement) {
         reject("an editor that is not in a frame of another origin");
       }
@@ -2558,6 +2590,7 @@ var TypingInput = class {
     }
   }
 };
+var reportFrameInput = () => dispatchEvent(new Event(FRAME_INPUT));
 var isShown = (element) => element.getClientRects().length > 0;
 var isEditor = (element) => !!element && (element.matches(EDITORS) || !!element.querySelector(EDITORS)) && isShown(element);
 function isEmpty(field) {

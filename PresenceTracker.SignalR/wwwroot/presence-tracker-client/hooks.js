@@ -31,6 +31,7 @@ function openView(client, request) {
 function updateView(view, requests) {
   const request = requests[0];
   const names = requests.flatMap((each) => each.kind === "page" ? [] : each.names);
+  view.setOptional(requests.every((each) => each.isOptional));
   if (request.kind === "page") {
     view.setRange(request.range);
   } else if (request.kind === "keys") {
@@ -118,7 +119,8 @@ function changedFields(one, other, path = "") {
 
 // src/store/idle.ts
 import { TIMER_MAX_MS } from "./index.js";
-var INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel"];
+var FRAME_INPUT = "presence-frame-input";
+var INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel", FRAME_INPUT];
 function watchIdle(timeoutMs, report, hiddenMs) {
   if (typeof addEventListener !== "function") {
     return () => {
@@ -395,8 +397,8 @@ var PresenceStore = class {
     return this.#add(this.views.requests, request);
   }
   /** Tracks whether the keys (user IDs) are online, until the returned function is called. */
-  addKeys(keys, { withLastSeen = false } = {}) {
-    return this.#add(this.#keyRequests, { keys, withLastSeen });
+  addKeys(keys, { withLastSeen = false, isOptional = false } = {}) {
+    return this.#add(this.#keyRequests, { keys, withLastSeen, isOptional });
   }
   snapshotOf(topic, mode) {
     const counterpart = this.#topics.get({ topic, mode: MODES[mode].sameDataAs })?.snapshot;
@@ -483,7 +485,7 @@ var PresenceStore = class {
     const json = JSON.stringify(requests);
     if (json !== this.#hookKeysJson) {
       this.#hookKeysJson = json;
-      client.friends.setHookKeys(requests.flatMap((request) => request.keys), this);
+      client.friends.setHookKeys(requests.flatMap((request) => request.keys), this, requests.every((request) => request.isOptional));
       this.lastSeen?.setKeys(requests.flatMap((request) => request.withLastSeen ? request.keys : []));
     }
   }

@@ -2306,6 +2306,8 @@ var Retry = class {
   /** Stays set during later attempts, until one succeeds. */
   error;
   isDue = true;
+  /** Whether the page can do without the call. A denial then asks for no new token, which could reconnect the client. */
+  isOptional = false;
   #context;
   #failures = 0;
   #tokenRequests = 0;
@@ -2344,7 +2346,8 @@ var Retry = class {
         this.#context.run();
       }, delay);
     }
-    const needsToken = policy === "unauthenticated" || policy === "unauthorized" && this.#tokenRequests < TOKEN_REQUESTS_MAX;
+    const mayGainAccess = !this.isOptional && this.#tokenRequests < TOKEN_REQUESTS_MAX;
+    const needsToken = policy === "unauthenticated" || policy === "unauthorized" && mayGainAccess;
     if (needsToken && this.#context.requestToken(this.#acceptedOn !== void 0 && this.#acceptedOn !== this.#context.session)) {
       this.#tokenRequests++;
     }
@@ -3087,9 +3090,9 @@ var FriendsList = class extends Unproxied {
     return times;
   }
   /** @internal */
-  setHookKeys(keys, store = this) {
+  setHookKeys(keys, store = this, isOptional = false) {
     if (keys.length > 0) {
-      this.#keysByStore.set(store, this.#validKeys(keys));
+      this.#keysByStore.set(store, { keys: this.#validKeys(keys), isOptional });
     } else {
       this.#keysByStore.delete(store);
     }
@@ -3101,7 +3104,9 @@ var FriendsList = class extends Unproxied {
     this.#listeners.emit("error", error);
   }
   #keysChanged() {
-    this.subscription.setKeys(/* @__PURE__ */ new Set([...this.#addedKeys, ...[...this.#keysByStore.values()].flat()]));
+    const stores = [...this.#keysByStore.values()];
+    this.subscription.retries.forEach((retry) => retry.isOptional = this.#addedKeys.size === 0 && stores.every((store) => store.isOptional));
+    this.subscription.setKeys(/* @__PURE__ */ new Set([...this.#addedKeys, ...stores.flatMap((store) => store.keys)]));
   }
   /** The server would reject the whole list for one invalid key, without naming it. */
   #validKeys(keys) {
@@ -3359,6 +3364,10 @@ var View = class extends Unproxied {
   /** Why the status is `retrying` or `failed`. After a rejected query, the previous one stays in effect. */
   get error() {
     return this.#isClosed ? void 0 : this.inputError ?? this.subscription.error;
+  }
+  /** See `Retry.isOptional`. @internal */
+  setOptional(isOptional) {
+    this.subscription.retries.forEach((retry) => retry.isOptional = isOptional);
   }
   /** True until the first result or error arrives. */
   get isLoading() {

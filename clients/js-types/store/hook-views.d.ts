@@ -39,6 +39,8 @@ export interface CountsSnapshot<TMeta extends object = AnyMeta> extends ViewSnap
 }
 /** What one hook needs. */
 export type ViewRequest = {
+    isOptional?: boolean;
+} & ({
     kind: "page";
     topic: string;
     range: PageRange;
@@ -51,7 +53,7 @@ export type ViewRequest = {
     kind: "counts";
     preview: number;
     names: readonly string[];
-};
+});
 /** Keys of one topic share a view, and so do all counts, so that each row of a list can use a hook. */
 export declare const viewIdOf: (request: ViewRequest) => string;
 /** Opens the kind of view that the request needs. Its keys or topics are left to `updateView`. */

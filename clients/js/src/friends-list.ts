@@ -25,7 +25,7 @@ export class FriendsList extends Unproxied {
   readonly #addedKeys = new Set<string>();
 
   // Kept apart, so that the application, its React hooks and its elements cannot remove each other's keys.
-  readonly #keysByStore = new Map<object, readonly string[]>();
+  readonly #keysByStore = new Map<object, { keys: readonly string[]; isOptional: boolean }>();
 
   /** @internal */
   constructor(connection: Connection, reconciler: Reconciler, log: Log) {
@@ -101,9 +101,9 @@ export class FriendsList extends Unproxied {
   }
 
   /** @internal */
-  setHookKeys(keys: readonly string[], store: object = this): void {
+  setHookKeys(keys: readonly string[], store: object = this, isOptional = false): void {
     if (keys.length > 0) {
-      this.#keysByStore.set(store, this.#validKeys(keys));
+      this.#keysByStore.set(store, { keys: this.#validKeys(keys), isOptional });
     } else {
       this.#keysByStore.delete(store);
     }
@@ -118,7 +118,9 @@ export class FriendsList extends Unproxied {
   }
 
   #keysChanged(): void {
-    this.subscription.setKeys(new Set([...this.#addedKeys, ...[...this.#keysByStore.values()].flat()]));
+    const stores = [...this.#keysByStore.values()];
+    this.subscription.retries.forEach(retry => (retry.isOptional = this.#addedKeys.size === 0 && stores.every(store => store.isOptional)));
+    this.subscription.setKeys(new Set([...this.#addedKeys, ...stores.flatMap(store => store.keys)]));
   }
 
   /** The server would reject the whole list for one invalid key, without naming it. */

@@ -71,6 +71,11 @@ export abstract class View extends Unproxied {
     return this.#isClosed ? undefined : (this.inputError ?? this.subscription.error);
   }
 
+  /** See `Retry.isOptional`. @internal */
+  setOptional(isOptional: boolean): void {
+    this.subscription.retries.forEach(retry => (retry.isOptional = isOptional));
+  }
+
   /** True until the first result or error arrives. */
   get isLoading(): boolean {
     return this.status === "pending" && !this.subscription.hasContent;

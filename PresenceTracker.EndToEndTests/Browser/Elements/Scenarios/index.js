@@ -24,7 +24,19 @@ async function All_four_elements_show_another_user() {
   await until(() => [...ann.document.querySelectorAll("[user]")].every(element => element.count === 0));
 }
 
-const SCENARIOS = { All_four_elements_show_another_user, ...cursors, ...typing };
+async function The_count_opens_a_list_with_away_and_busy_users() {
+  const avatars = meta => `<presence-avatars JOIN max=1 meta='${JSON.stringify(meta)}'></presence-avatars>`;
+  const metas = { ann: {}, bob: { idle: true }, cat: { doNotDisturb: true } };
+  const [ann] = await Promise.all(Object.entries(metas).map(([user, meta]) => open(user, avatars(meta))));
+  const shown = part => partsOf(ann, "avatars", part).filter(each => each.offsetWidth > 0 && each.offsetHeight > 0);
+  await until(() => ann.$("presence-avatars").count === 3);
+
+  shown("more")[0].click();
+
+  await until(() => /ann.*bob.*Away.*cat.*Busy/.test(shown("row").map(row => row.textContent).join()) && shown("status").length === 2);
+}
+
+const SCENARIOS = { All_four_elements_show_another_user, The_count_opens_a_list_with_away_and_busy_users, ...cursors, ...typing };
 
 /** Resolves with a figure to print, if the scenario has measured one. */
 export async function run(name) {

@@ -38,6 +38,17 @@ export async function Typing_is_reported_from_inside_a_wrapper_and_not_from_outs
   assertEqual(sent.filter(frame => frame.includes("isTyping")), []);
 }
 
+export async function Typing_in_an_editors_frame_ends_the_away_status() {
+  const bob = await open("bob", `<div id=reply></div>
+    <presence-typing JOIN for=reply></presence-typing><presence-avatars JOIN idle-after=1></presence-avatars>`);
+  const [editor, avatars] = [await addEditor(bob.$("#reply")), bob.$("presence-avatars")];
+  await until(() => avatars.users[0]?.status === "away");
+  await until(() => {
+    type(editor);
+    return avatars.users[0].status === undefined;
+  });
+}
+
 export async function A_text_area_that_an_editor_has_replaced_logs_what_to_name() {
   const [bob] = await openForm("<textarea id=reply hidden></textarea><div></div>");
   assertEqual(errors, []);

@@ -29,6 +29,9 @@ export interface Located {
   clientY: number;
 }
 
+/** The boxes that clip each element. Cursors share most of their ancestors, so these are measured once per frame. */
+export type Clips = Map<Entry, DOMRect[]>;
+
 export const isAnchor = (value: unknown): value is Anchor =>
   Array.isArray(value) && value.length === 9 && value.every(item => Number.isInteger(item) && item >= 0)
   && Math.max(value[7], value[8]) <= SCALE;
@@ -45,7 +48,7 @@ export function anchorAt(index: ContentIndex, x: number, y: number): Anchor {
   const row = closest(closest(target, CLICKABLE), ROWS);
   const [landmark, scope] = findLandmark(index, row ?? target);
   const equals = index.find(target.checksum);
-  const inScope = equals.filter(entry => contains(scope, entry));
+  const inScope = index.findIn(scope, target.checksum);
   return [
     target.checksum, landmark.checksum, pathOf(landmark).indexOf(scope), Number(scope === row || inScope.length < equals.length),
     inScope.indexOf(target), inScope.length, character, toScale((x - left) / width), toScale((y - top) / height),
@@ -53,7 +56,7 @@ export function anchorAt(index: ContentIndex, x: number, y: number): Anchor {
 }
 
 /** Undefined if the anchor's target is missing, ambiguous, hidden, or scrolled out of its container. */
-export function locate(index: ContentIndex, anchor: Anchor): Located | undefined {
+export function locate(index: ContentIndex, anchor: Anchor, clips: Clips): Located | undefined {
   index.refresh();
   let target = findTarget(index, anchor);
   if (target && !target.node.isConnected) {
@@ -71,7 +74,7 @@ export function locate(index: ContentIndex, anchor: Anchor): Located | undefined
   const offset = (scaled: number, length: number) => Math.max(1, Math.min((scaled / SCALE) * length, length - 1));
   const [clientX, clientY] = [box.left + offset(x, box.width), box.top + offset(y, box.height)];
   const element = target.node instanceof Text ? target.parent! : target;
-  return isClipped(element, clientX, clientY) ? undefined : { element, clientX, clientY };
+  return clipsOf(element, clips).every(clip => isInside(clip, clientX, clientY)) ? { element, clientX, clientY } : undefined;
 }
 
 /** Whether something else is at the point, such as a dialog, or a button where the sender has empty space. Slow in a large page. */
@@ -111,15 +114,20 @@ function findLandmark(index: ContentIndex, from: Entry): [landmark: Entry, scope
 function findTarget(index: ContentIndex, [target, landmark, levels, needsLandmark, ordinal, count]: Anchor): Entry | undefined {
   const [equals, landmarks] = [index.find(target), index.find(landmark).slice(0, LANDMARKS_MAX)];
   const scopes = [...new Set(landmarks.flatMap(entry => pathOf(entry)[levels] ?? []))];
-  const inScope = landmarks.length > 0 || needsLandmark ? scopes.flatMap(scope => equals.filter(entry => contains(scope, entry))) : equals;
+  const inScope = landmarks.length > 0 || needsLandmark ? scopes.flatMap(scope => index.findIn(scope, target)) : equals;
   return inScope.length === count ? inScope[ordinal] : undefined;
 }
 
 /** Stops at an element that can escape from its containers, such as a menu. */
-function isClipped({ node, parent }: Entry, x: number, y: number): boolean {
-  const { overflowY, position } = getComputedStyle(node as Element);
-  return (overflowY !== "visible" && !isInside((node as Element).getBoundingClientRect(), x, y))
-    || (!!parent && position !== "absolute" && position !== "fixed" && isClipped(parent, x, y));
+function clipsOf(entry: Entry, clips: Clips): DOMRect[] {
+  if (!clips.has(entry)) {
+    const element = entry.node as Element;
+    const { overflowY, position } = getComputedStyle(element);
+    const outer = entry.parent && position !== "absolute" && position !== "fixed" ? clipsOf(entry.parent, clips) : [];
+    clips.set(entry, overflowY === "visible" ? outer : [...outer, element.getBoundingClientRect()]);
+  }
+
+  return clips.get(entry)!;
 }
 
 const boxOf = ({ node }: Entry, character: number): DOMRect | undefined =>

@@ -62,6 +62,13 @@ export class ContentIndex {
     return this.#byChecksum.get(checksum) ?? [];
   }
 
+  /** Searches the shorter list, because a table can have thousands of equal buttons, and a row only a few entries. */
+  findIn(scope: Entry, checksum: number): Entry[] {
+    const equals = this.find(checksum);
+    const candidates = scope.end - scope.start < equals.length ? this.entries.slice(scope.start, scope.end) : equals;
+    return candidates.filter(entry => entry.checksum === checksum && contains(scope, entry));
+  }
+
   /** The topmost element at a point of the viewport. Undefined if it is outside the root. */
   at(x: number, y: number): Entry | undefined {
     let node: Node | null | undefined = elementAt(this.#root.getRootNode() as Document | ShadowRoot, x, y);

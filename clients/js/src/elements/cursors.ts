@@ -1,6 +1,6 @@
 import { coalesce } from "../common/coalesce.js";
 import type { TopicMessage } from "../common/types.js";
-import { anchorAt, isAnchor, isCovered, locate } from "./anchor.js";
+import { anchorAt, type Clips, isAnchor, isCovered, locate } from "./anchor.js";
 import { isSet, readFlag } from "./attributes.js";
 import { ContentIndex } from "./content-index.js";
 import { Cursor, CURSOR_STYLES, EXPIRE_MS, type Pointer } from "./cursor.js";
@@ -173,8 +173,9 @@ export class PresenceCursorsElement extends TopicElement {
     clearTimeout(this.#followTimer);
     if (cursors.length > 0 && this.isConnected) {
       const box = this.#layer.getBoundingClientRect();
+      const clips: Clips = new Map();
       const positions = cursors.map(cursor => {
-        const point = locate(this.#content, cursor.pointer!.anchor!);
+        const point = locate(this.#content, cursor.pointer!.anchor!, clips);
         if (point && this.#hitTests.isAvailable) {
           this.#hitTests.spend(() => (cursor.hitTest = { isCovered: isCovered(this.#content, point), at: performance.now() }));
         }

@@ -29,6 +29,7 @@ export class Reader {
   error: RefusedError | undefined;
   readonly #connection: SharedConnection;
   readonly #user: string | undefined;
+  #isOptional = false;
 
   constructor(connection: SharedConnection, user: string | undefined, requestIds = new Set<string>()) {
     this.requestIds = requestIds;
@@ -87,10 +88,20 @@ export class Reader {
     const id = `${first.length} ${topic}`;
     this.#request(["overflowing", id], () => {
       overflowing.add(id);
-      return () => overflowing.delete(id);
+      return () => {
+        overflowing.delete(id);
+        this.#connection.hasReachedLimit &&= overflowing.size > 0;
+      };
     });
+
+    // A label without a view of its own cannot find out whether the server allows later pages, so it follows the others.
+    const withOwnView = [...overflowing].slice(0, NEXT_PAGES_MAX);
+    const hasOwnView = withOwnView.includes(id);
+    if (!hasOwnView && withOwnView.every(other => this.#isDenied(["next", other]))) {
+      return undefined;
+    }
+
     return this.ifAllowed(["next", id], next => {
-      const hasOwnView = [...overflowing].indexOf(id) < NEXT_PAGES_MAX;
       if (hasReachedLimit || (!hasOwnView && first.length >= PREVIEW_MAX)) {
         return first;
       }
@@ -103,17 +114,17 @@ export class Reader {
 
   /** The rows of the open list. Neither their delay nor their error changes the element's state. */
   range(topic: string, range: PageRange, listId: number): PageView | undefined {
-    return this.#view<PageView>({ kind: "page", topic, range, hookId: `list ${listId}` })[1];
+    return this.#view<PageView>({ kind: "page", topic, range, hookId: `list ${listId}`, isOptional: true })[1];
   }
 
   /** Reads data that the element can do without. Once the server has denied it, returns undefined until the next connection. */
   ifAllowed<T>(identity: readonly string[], read: (reader: Reader) => T): T | undefined {
     const { session } = this.#connection.client.reconciler;
-    const access = this.keep<{ deniedOn?: object }>(identity, () => ({}));
     const reader = new Reader(this.#connection, this.#user, this.requestIds);
-    const result = session && session === access.deniedOn ? undefined : read(reader);
+    reader.#isOptional = true;
+    const result = this.#isDenied(identity) ? undefined : read(reader);
     if (session && reader.error && reader.error.code !== "LimitExceeded" && policyOf(reader.error) !== "temporary") {
-      access.deniedOn = session;
+      this.#accessTo(identity).deniedOn = session;
       this.#connection.observer.changed();
     }
 
@@ -133,13 +144,23 @@ export class Reader {
 
   status(key: string): { isOnline: boolean; lastSeen: Date | undefined } {
     const { store, client: { friends, reconciler } } = this.#connection;
-    const request = this.#request(["status", key], () => store.addKeys([key], { withLastSeen: true }));
+    const isOptional = this.#isOptional;
+    const request = this.#request(["status", key, isOptional], () => store.addKeys([key], { withLastSeen: true, isOptional }));
 
     // The list's error can be about another key.
     const isServed = friends.subscription.serves(key);
     const isWaiting = !this.#isAnswered(key) || (request.isCurrent && reconciler.isRestoring);
     this.#record(request, isServed && friends.subscription.hasState, isServed || isWaiting ? undefined : friends.error);
     return { isOnline: store.isOnline(key), lastSeen: store.lastSeen?.get(key) };
+  }
+
+  #accessTo(identity: readonly string[]): { deniedOn?: object } {
+    return this.keep(identity, () => ({}));
+  }
+
+  #isDenied(identity: readonly string[]): boolean {
+    const { deniedOn } = this.#accessTo(identity);
+    return !!deniedOn && deniedOn === this.#connection.client.reconciler.session;
   }
 
   #pageAfter(topic: string, offset: number): readonly PresenceUser[] {
@@ -188,6 +209,7 @@ export class Reader {
 
   #view<TView extends View>(wanted: ViewRequest): [SharedRequest, TView | undefined] {
     const { store, observer, hasReachedLimit } = this.#connection;
+    wanted.isOptional ??= this.#isOptional;
     const view = store.views.get(wanted) as TView | undefined;
     if (view?.error?.code === "LimitExceeded" && !hasReachedLimit) {
       this.#connection.hasReachedLimit = true;

@@ -1,3 +1,4 @@
+import { FRAME_INPUT } from "../store/idle.js";
 import { EXPIRE_AFTER_MS } from "../store/typing-indicator.js";
 import { invalidAttribute } from "./attributes.js";
 import { page } from "./page.js";
@@ -44,6 +45,7 @@ export class TypingInput {
     for (const frame of input instanceof HTMLIFrameElement ? [input] : Array.from(input?.querySelectorAll("iframe") ?? [])) {
       if (frame.contentDocument) {
         this.#listen(frame.contentDocument, EVENTS, this.#handle);
+        this.#listen(frame.contentDocument, EVENTS, reportFrameInput);
       } else if (frame === document.activeElement) {
         reject("an editor that is not in a frame of another origin");
       }
@@ -85,6 +87,8 @@ export class TypingInput {
     }
   }
 }
+
+const reportFrameInput = (): boolean => dispatchEvent(new Event(FRAME_INPUT));
 
 const isShown = (element: Element): boolean => element.getClientRects().length > 0;
 

@@ -50,10 +50,11 @@ export interface CountsSnapshot<TMeta extends object = AnyMeta> extends ViewSnap
 }
 
 /** What one hook needs. */
-export type ViewRequest =
+export type ViewRequest = { isOptional?: boolean } & (
   | { kind: "page"; topic: string; range: PageRange; hookId: string }
   | { kind: "keys"; topic: string; names: readonly string[] }
-  | { kind: "counts"; preview: number; names: readonly string[] };
+  | { kind: "counts"; preview: number; names: readonly string[] }
+);
 
 /** Keys of one topic share a view, and so do all counts, so that each row of a list can use a hook. */
 export const viewIdOf = (request: ViewRequest): string =>
@@ -74,6 +75,7 @@ export function openView(client: PresenceClient, request: ViewRequest): View {
 export function updateView(view: View, requests: readonly ViewRequest[]): void {
   const request = requests[0]!;
   const names = requests.flatMap(each => (each.kind === "page" ? [] : each.names));
+  view.setOptional(requests.every(each => each.isOptional));
   if (request.kind === "page") {
     (view as PageView).setRange(request.range);
   } else if (request.kind === "keys") {

@@ -1,6 +1,9 @@
 import { TIMER_MAX_MS } from "../common/deadline.js";
 
-const INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel"];
+/** Dispatched at the window for input in an editor's frame, whose own events do not leave it. */
+export const FRAME_INPUT = "presence-frame-input";
+
+const INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel", FRAME_INPUT];
 
 /**
  * Reports whether the page has had no user input for `timeoutMs`, now and after each change. Returns a function that stops this.

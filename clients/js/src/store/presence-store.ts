@@ -36,7 +36,7 @@ export class PresenceStore {
   // What the components need, oldest first. A pool opens one resource for all requests with the same id, and closes it after the last.
   readonly #providers = new Set<object>();
   readonly #topics = new ResourcePool<HookRequest, SharedTopic>(({ topic, mode }) => `${mode} ${topic}`);
-  readonly #keyRequests = new Set<{ keys: readonly string[]; withLastSeen: boolean }>();
+  readonly #keyRequests = new Set<{ keys: readonly string[]; withLastSeen: boolean; isOptional: boolean }>();
 
   #hookKeysJson = "[]";
   readonly #schedule = coalesce(() => this.#apply());
@@ -68,8 +68,8 @@ export class PresenceStore {
   }
 
   /** Tracks whether the keys (user IDs) are online, until the returned function is called. */
-  addKeys(keys: readonly string[], { withLastSeen = false } = {}): () => void {
-    return this.#add(this.#keyRequests, { keys, withLastSeen });
+  addKeys(keys: readonly string[], { withLastSeen = false, isOptional = false } = {}): () => void {
+    return this.#add(this.#keyRequests, { keys, withLastSeen, isOptional });
   }
 
   snapshotOf(topic: string, mode: Mode): TopicSnapshot<any> {
@@ -173,7 +173,7 @@ export class PresenceStore {
     const json = JSON.stringify(requests);
     if (json !== this.#hookKeysJson) {
       this.#hookKeysJson = json;
-      client.friends.setHookKeys(requests.flatMap(request => request.keys), this);
+      client.friends.setHookKeys(requests.flatMap(request => request.keys), this, requests.every(request => request.isOptional));
       this.lastSeen?.setKeys(requests.flatMap(request => (request.withLastSeen ? request.keys : [])));
     }
   }

@@ -21,6 +21,9 @@ export class Retry {
   /** Stays set during later attempts, until one succeeds. */
   error: RefusedError | undefined;
   isDue = true;
+
+  /** Whether the page can do without the call. A denial then asks for no new token, which could reconnect the client. */
+  isOptional = false;
   readonly #context: RetryContext;
   #failures = 0;
   #tokenRequests = 0;
@@ -65,7 +68,8 @@ export class Retry {
       }, delay);
     }
 
-    const needsToken = policy === "unauthenticated" || (policy === "unauthorized" && this.#tokenRequests < TOKEN_REQUESTS_MAX);
+    const mayGainAccess = !this.isOptional && this.#tokenRequests < TOKEN_REQUESTS_MAX;
+    const needsToken = policy === "unauthenticated" || (policy === "unauthorized" && mayGainAccess);
     if (needsToken && this.#context.requestToken(this.#acceptedOn !== undefined && this.#acceptedOn !== this.#context.session)) {
       this.#tokenRequests++;
     }
