@@ -142,6 +142,7 @@ function showOwn() {
     people.showOwn(own?.key ?? null);
     const parameters = new URLSearchParams({ room: room.topic, ...(own ? { name: own.key } : {}) });
     history.replaceState(null, '', `?${parameters}`);
+    byId('ticket-link').search = parameters;
 }
 
 /** Uses aria-disabled, because a disabled button loses the keyboard focus that a rejected user needs to try again. */
@@ -270,6 +271,7 @@ const parameters = new URLSearchParams(location.search);
 byId('room').value = parameters.get('room') || byId('room').value;
 byId('name').value = parameters.get('name') ?? localStorage.getItem('name') ?? '';
 byId('api-key').value = apiKey.value;
+byId('ticket-link').search = parameters;
 watch(byId('room').value);
 if (parameters.get('name')) {
     attempt(() => join(room.topic, parameters.get('name')));

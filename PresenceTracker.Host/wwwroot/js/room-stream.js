@@ -51,7 +51,7 @@ export class RoomStream {
         }
 
         this.#handlers.lost();
-        // A stream can end without a reason. An ordinary request does, and fails until the node is ready.
+        // A stream that ends gives no reason. An ordinary request reports one, and fails until the node is ready.
         const answer = await this.#probe();
         if (this.#isClosed) {
             return;

@@ -1,0 +1,113 @@
+using Microsoft.Playwright;
+using PresenceTracker.Tests.Host;
+using static Microsoft.Playwright.Assertions;
+
+namespace PresenceTracker.EndToEndTests.Browser;
+
+/// <summary>The standalone server's page with the custom elements.</summary>
+public sealed class TicketPageTests(Chromium chromium) : IClassFixture<Chromium>, IAsyncLifetime
+{
+    private const string ApiKey = "secret-key";
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => chromium.ClosePagesAsync();
+
+    [BrowserAndNpmFact]
+    public async Task The_first_page_links_to_a_ticket_whose_HTML_also_works_in_another_page()
+    {
+        await using var host = await HostNode.StartAsync("--path-base", "/live");
+        await using var browser = new RemoteBrowser(chromium);
+        var ann = await browser.OpenAsync($"{host.Url}live/");
+        await ann.GetByText("Open the shared ticket").ClickAsync();
+        var bob = await OpenAsBobAsync(ann);
+        await SeesBobAsync(ann, bob);
+        await Screenshots.TakeAsync(ann, "ticket");
+        await ann.PassesAxeAsync();
+
+        var html = await bob.Locator("#source").TextContentAsync();
+        await bob.GotoAsync("about:blank");
+        await ann.ShowsAvatarsAsync("ann");
+        await bob.GotoAsync($"{browser.LinkOf(ann).Url}live/health/live");
+        await bob.EvaluateAsync("html => document.body.replaceChildren(document.createRange().createContextualFragment(html))", html);
+        await SeesBobAsync(ann, bob);
+    }
+
+    [BrowserFact]
+    public async Task The_API_key_is_required_and_appears_in_no_URL_or_HTML()
+    {
+        await using var host = await HostNode.StartAsync("--api-key", ApiKey);
+        await using var browser = new RemoteBrowser(chromium);
+        var ann = await browser.OpenAsync($"{host.Url}ticket.html");
+        var urls = new ConcurrentQueue<string>();
+        ann.Request += (_, request) => urls.Enqueue(request.Url);
+        ann.WebSocket += (_, socket) => urls.Enqueue(socket.Url);
+        await Expect(ann.Locator("#problem")).ToContainTextAsync("API key");
+        Assert.False(host.Tracker.IsOnline("ann"));
+
+        await EnterAsync(ann, ApiKey);
+        await SeesBobAsync(ann, await OpenAsBobAsync(ann));
+
+        Assert.Contains(urls, url => url.Contains("access_token=", StringComparison.Ordinal));
+        Assert.DoesNotContain(ApiKey, string.Concat(urls) + await ann.ContentAsync(), StringComparison.Ordinal);
+    }
+
+    [BrowserFact]
+    public async Task A_token_decides_the_user_and_the_rooms()
+    {
+        await using var host = await HostNode.StartAsync("--jwt-secret", TestJwts.Secret, "--jwt-topics", "room:*");
+        await using var browser = new RemoteBrowser(chromium);
+        var ann = await browser.OpenAsync($"{host.Url}?room=room:1");
+        await ann.GetByLabel("user token").FillAsync(TestJwts.Hs256());
+        await ann.Keyboard.PressAsync("Enter");
+        await ann.GetByText("Open the shared ticket").ClickAsync();
+        var bob = await browser.OpenAsync($"{host.Url}ticket.html?room=room:1&name=admin");
+        await EnterAsync(bob, TestJwts.Hs256("""{"sub":"bob"}"""));
+        await SeesBobAsync(ann, bob);
+
+        await bob.FillAsync("#room", "staff");
+        await bob.Keyboard.PressAsync("Enter");
+
+        await Expect(bob.Locator("#problem")).ToContainTextAsync("staff");
+        Assert.Empty(host.Tracker.List("staff").Keys);
+        await Screenshots.TakeAsync(bob, "ticket-rejected");
+    }
+
+    [BrowserFact]
+    public async Task Names_stay_text_and_an_outage_is_reported_until_it_ends()
+    {
+        const string Name = "\"><img id=injected>$&";
+        await using var host = await HostNode.StartAsync();
+        await using var browser = new RemoteBrowser(chromium);
+        var page = await browser.OpenAsync($"{host.Url}ticket.html?room={Uri.EscapeDataString(Name)}&name={Uri.EscapeDataString(Name)}");
+        await page.ShowsAvatarsAsync(Name);
+        await Expect(page.Locator("#injected")).ToHaveCountAsync(0);
+
+        browser.LinkOf(page).Partition();
+        await Expect(page.Locator("#problem")).ToContainTextAsync("is not responding");
+        browser.LinkOf(page).Heal();
+        await Expect(page.Locator("#problem")).ToBeHiddenAsync();
+    }
+
+    private static Task<IPage> OpenAsBobAsync(IPage page) =>
+        page.RunAndWaitForPopupAsync(() => page.GetByText("Open this ticket as bob").ClickAsync());
+
+    private static async Task EnterAsync(IPage page, string credential)
+    {
+        await page.GetByLabel("API key or user token").FillAsync(credential);
+        await page.Keyboard.PressAsync("Enter");
+        await page.HasStateAsync("presence-avatars", "active");
+    }
+
+    private static async Task SeesBobAsync(IPage ann, IPage bob)
+    {
+        await Task.WhenAll(ann.HasStateAsync("presence-typing", "active"), bob.HasStateAsync("presence-typing", "active"));
+        await ann.ShowsAvatarsAsync("ann, bob");
+        await Expect(ann.Locator("presence-status")).ToHaveTextAsync(["Online", "Online"]);
+        await bob.HoverAsync("textarea");
+        await ann.ShowsCursorOnAsync("textarea", "bob");
+        await bob.FillAsync("textarea", "hi");
+        await Expect(ann.Locator("presence-typing")).ToHaveTextAsync("bob is typing");
+        await Expect(ann.Locator("#problem")).ToBeHiddenAsync();
+    }
+}
