@@ -1,5 +1,6 @@
 using System.Formats.Tar;
 using System.Text.RegularExpressions;
+using Microsoft.EntityFrameworkCore.Infrastructure;
 using PresenceTracker.Tests.Docs;
 
 namespace PresenceTracker.EndToEndTests.Packages;
@@ -181,6 +182,17 @@ internal sealed partial class UserPrograms
         const string usePackedClient = """cd "$0/Web" && npm install --package-lock-only "./$(npm pack --silent "$1")" --prefer-offline""";
         await ConsoleProcess.ExecuteAsync("bash", "-c", usePackedClient, _folder, Repository.Root);
         await BuildAsync(["Server", "Launcher"]);
+    }
+
+    /// <summary>Copies the HelpDesk sample, adds or replaces the given files, and builds it from the NuGet packages.</summary>
+    public Task AddHelpDeskAsync(params IEnumerable<(string File, string Text)> files)
+    {
+        const string Name = HelpDeskApplication.Name;
+        CopySources(new DirectoryInfo(Path.Combine(Repository.Root, "samples", Name)), Path.Combine(_folder, Name));
+        foreach (var (file, text) in files)
+            Write(Path.Combine(Name, file), text);
+        var program = File.ReadAllText(Path.Combine(_folder, Name, "Program.cs"));
+        return AddAsync(Name, program, ["PresenceTracker.SignalR"], ("Microsoft.EntityFrameworkCore.Sqlite", ProductInfo.GetVersion()));
     }
 
     /// <summary>Builds the applications in <c>Data/Applications</c>. Each is named after the release that it was written for.</summary>

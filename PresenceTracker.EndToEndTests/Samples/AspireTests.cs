@@ -1,12 +1,13 @@
 using System.Net.Http.Json;
+using PresenceTracker.EndToEndTests.Browser;
 using PresenceTracker.EndToEndTests.Redis;
 
 namespace PresenceTracker.EndToEndTests.Samples;
 
 /// <summary>The sample is not in the solution, because its first build downloads Aspire's orchestrator and dashboard.</summary>
-public sealed class AspireTests
+public sealed class AspireTests(Chromium chromium) : IClassFixture<Chromium>
 {
-    [Fact]
+    [BrowserFact]
     public async Task Three_replicas_form_one_cluster()
     {
         var (project, port) = (Path.Combine(Repository.Root, "samples", "Aspire", "AppHost"), FreePorts.Take());
@@ -25,7 +26,7 @@ public sealed class AspireTests
         Assert.True(failure is null, $"{failure}\n{log}");
     }
 
-    private static async Task AssertClusterAsync(int port)
+    private async Task AssertClusterAsync(int port)
     {
         // The proxy chooses a replica for each connection. Polls become rare after a slow start, so each makes many connections.
         const int ConnectionsPerPoll = 30;
@@ -50,7 +51,12 @@ public sealed class AspireTests
             }
         });
 
-        Assert.Contains("PresenceClient", await http.GetStringAsync("/_content/PresenceTracker.SignalR/presence-tracker-client/index.js"));
+        await using var browser = new RemoteBrowser(chromium);
+        var (ann, bob) = (
+            await browser.OpenAsync($"http://127.0.0.1:{port}/?name=ann"),
+            await browser.OpenAsync($"http://127.0.0.1:{port}/?name=bob")
+        );
+        await Task.WhenAll(ann.ShowsAvatarsAsync("ann, bob"), bob.ShowsAvatarsAsync("ann, bob"));
     }
 
     private sealed record Replica(string Self, string[] Nodes);

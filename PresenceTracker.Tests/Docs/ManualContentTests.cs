@@ -28,6 +28,20 @@ public sealed class ManualContentTests
         Assert.NotEmpty(first.Printed);
     }
 
+    /// <summary><c>RecordViewersTests</c> runs the sample, and adds the guide's last example to it.</summary>
+    [Fact]
+    public void The_record_viewers_guide_shows_the_code_of_the_HelpDesk_sample()
+    {
+        string[] files = ["Program.cs", "TicketRules.cs", "Pages/Shared/_Layout.cshtml"];
+        var sample = WithoutSpaces(string.Concat(files.Select(file => Repository.Read("samples", "HelpDesk", file))));
+        var paragraphs = Example.InGuide("record-viewers.md").Take(2).SelectMany(example => example.Text.Split("\n\n")).ToList();
+
+        Assert.NotEmpty(paragraphs);
+        Assert.All(paragraphs, paragraph => Assert.Contains(WithoutSpaces(paragraph), sample, StringComparison.Ordinal));
+
+        static string WithoutSpaces(string text) => Regex.Replace(text, @"\s", "");
+    }
+
     /// <summary>NuGet would take the newest version, which fails in a project for an earlier .NET.</summary>
     [Fact]
     public void Packages_of_ASP_NET_Core_are_added_with_a_version() =>

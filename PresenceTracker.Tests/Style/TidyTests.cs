@@ -80,7 +80,8 @@ public sealed partial class TidyTests
                 .OfType<BaseTypeDeclarationSyntax>()
                 .ToList()
             where types.Count == 1 && !root.Members.OfType<GlobalStatementSyntax>().Any()
-            where types[0].Identifier.Text != Path.GetFileName(file).Split('{', '.')[0]
+            where
+                types[0].Identifier.Text != Path.GetFileName(file).Replace(".cshtml", "Model", StringComparison.Ordinal).Split('{', '.')[0]
             select $"{file} declares {types[0].Identifier.Text}"
         );
 

@@ -1,6 +1,7 @@
 using ChatServer;
 using PresenceTracker;
 
+// The sample of the raw protocol: its page merges the diffs by hand. For an application, start from samples/HelpDesk.
 // To add a second server, pass -- --urls http://127.0.0.1:5101 --seeds NODE, where NODE is the address that the first server prints.
 // samples/Demo starts both. On separate machines, also give each server its own address: --node-host 10.0.0.5.
 var builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = args, ContentRootPath = AppContext.BaseDirectory });

@@ -1,0 +1,30 @@
+using Microsoft.EntityFrameworkCore;
+
+namespace HelpDesk.Data;
+
+public sealed class Ticket
+{
+    public int Id { get; init; }
+
+    public required string Title { get; init; }
+
+    public required string Description { get; init; }
+
+    public required Agent Assignee { get; init; }
+
+    /// <summary>Increases with each edit.</summary>
+    public int Version { get; init; }
+
+    public List<Reply> Replies { get; } = [];
+}
+
+public sealed record Agent(string Id, string Name);
+
+public sealed record Reply(string Author, string Text)
+{
+    public int Id { get; init; }
+}
+
+/// <summary>Gives an agent access to a ticket.</summary>
+[PrimaryKey(nameof(TicketId), nameof(UserId))]
+public sealed record Reader(int TicketId, string UserId);

@@ -1,0 +1,40 @@
+using System.ComponentModel.DataAnnotations;
+using System.Security.Claims;
+using HelpDesk.Data;
+using Microsoft.AspNetCore.Mvc;
+using Microsoft.AspNetCore.Mvc.RazorPages;
+using Microsoft.EntityFrameworkCore;
+
+namespace HelpDesk.Pages.Tickets;
+
+public sealed class DetailsModel(AppDb db) : PageModel
+{
+    public Ticket Ticket { get; private set; } = null!;
+
+    [BindProperty, Required, StringLength(2000)]
+    public string Reply { get; set; } = "";
+
+    public async Task<IActionResult> OnGetAsync(int id) => await TryLoadAsync(id) ? Page() : NotFound();
+
+    public async Task<IActionResult> OnPostAsync(int id)
+    {
+        if (!await TryLoadAsync(id))
+            return NotFound();
+        if (!ModelState.IsValid)
+            return Page();
+
+        Ticket.Replies.Add(new(User.FindFirstValue("name")!, Reply));
+        await db.SaveChangesAsync();
+        return RedirectToPage(new { id });
+    }
+
+    private async Task<bool> TryLoadAsync(int id)
+    {
+        var tickets = db.TicketsOf(User).Include(ticket => ticket.Assignee).Include(ticket => ticket.Replies.OrderBy(reply => reply.Id));
+        if (await tickets.SingleOrDefaultAsync(ticket => ticket.Id == id) is not { } found)
+            return false;
+
+        Ticket = found;
+        return true;
+    }
+}
