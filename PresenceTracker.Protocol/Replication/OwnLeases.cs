@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// covers the leases held here. <c>_ended</c> covers those that were ended through this node, whichever node holds them: an unreachable
 /// holder misses the end, so it is resent when that holder or its lease reappears.
 /// </summary>
-internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
+internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, ReplicationOptions options)
 {
     // Keeps a lease that is tracked just before a withdrawal listed until its offer has arrived.
     private static readonly TimeSpan ProvisionalGrace = TimeSpan.FromSeconds(1);
@@ -70,8 +70,9 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
 
         // The offer can arrive before the sender's presence, so this node may not know its term, and may still have an older presence.
         var term = (int)Math.Clamp(lease.Term + 1L + lease.Retries, set.NextTerm(id), int.MaxValue);
-        set.Untrack(id, CauseOfReplacement(lease.IsInvisible));
         _renewals[id] = (renewedAt, lease.Duration);
+        UntrackMoved(id, CauseOfReplacement(lease.IsInvisible));
+        silentOwners.OnEnded(id, now);
         _ended.TrackedAgain(id, term);
         var track = new WriteOperation.Track(id, takeOver.Ref, lease.Meta, lease.LeaveGrace, OrUpdate: false, lease.Duration, lease.Since);
         return set.Track(track with { IsInvisible = lease.IsInvisible }, term);
@@ -82,11 +83,11 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     {
         var newest = set.Listing.NewestOf(release.Id);
         if (newest?.Replica != set.Self)
-            return set.Untrack(release.Id, CauseOfReplacement(newest is { IsInvisible: true }));
+            return UntrackMoved(release.Id, CauseOfReplacement(newest is { IsInvisible: true }));
 
         // A withdrawn node is not told when the lease ends at its receiver.
         return RenewedAt(release.Id) <= release.AcceptedAt
-            ? set.Untrack(release.Id, RemovalCause.Untracked)
+            ? UntrackMoved(release.Id, RemovalCause.Untracked)
             : new TrackResult(TrackStatus.AlreadyTracked, newest.Ref);
     }
 
@@ -143,6 +144,13 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
             ResendEnds(holder, set.Replicas.PresencesAt(holder.Address, _ended.Ids(now)), now, effects);
     }
 
+    /// <summary>Sets the last-seen times of the local leases that another node has taken over in this batch.</summary>
+    public void RecordLastRenewals(ChangeBatch batch)
+    {
+        foreach (var id in batch.EndedAutomatically)
+            RecordLastRenewal(id);
+    }
+
     /// <summary>Resends the ends of leases that reappeared in this batch. Reports how many ends were forgotten for lack of room.</summary>
     public void BatchCompleted(ChangeBatch batch, MonotonicTime now, List<ReplicationEffect> effects)
     {
@@ -172,6 +180,21 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
 
     // The reason must not reveal an invisible successor.
     private static RemovalCause CauseOfReplacement(bool isInvisible) => isInvisible ? RemovalCause.Untracked : RemovalCause.Replaced;
+
+    private TrackResult UntrackMoved(PresenceId id, RemovalCause cause)
+    {
+        var result = set.Untrack(id, cause);
+        if (result.Status == TrackStatus.Untracked)
+            RecordLastRenewal(id);
+        return result;
+    }
+
+    // A takeover is no sign of life, so the replaced presence was last seen at its last renewal.
+    private void RecordLastRenewal(PresenceId id)
+    {
+        if (_renewals.TryGet(id, out var renewal))
+            silentOwners.Add(id, renewal.At);
+    }
 
     // A stopping node's new presence lasts only until a peer has the lease, and the node may withdraw at any moment.
     private (WriteOperation.Track, int Term) AsProvisional(WriteOperation.Track track, int term, MonotonicTime now)

@@ -40,7 +40,7 @@ public sealed class ReplicationCore
 
         // A later epoch publishes its state under a higher version, even if that state is empty.
         Set = new PresenceSet(self, options.Set, self.Epoch == 0 ? before.Version : before.Version + 1) { FlushedTo = 0 };
-        Leases = new OwnLeases(Set, options);
+        Leases = new OwnLeases(Set, _silentOwners, options);
         _pausedGraces = new PausedLeaveGraces(Set);
         _returning = new ReturningNodes(Set, options.ShowReturnedAfter, _tokens);
         _rebuild = new EpochRebuild(Set, before, options);
@@ -183,8 +183,6 @@ public sealed class ReplicationCore
         {
             if (operation is WriteOperation.Expire expired && result.Status == TrackStatus.Untracked)
                 _silentOwners.Add(expired.Id, expired.RenewedAt);
-            if (operation is WriteOperation.Release && result.Status == TrackStatus.Untracked)
-                OnLeaseReplaced(operation.Id, now);
             _silentOwners.OnEnded(operation.Id, now);
             Leases.Forget(operation.Id);
             return new WriteResult(result, null, default);
@@ -203,7 +201,7 @@ public sealed class ReplicationCore
             WriteOperation.Track { IsLease: true } track => Leases.Track(track, now),
             WriteOperation.Track track => Track(track),
             WriteOperation.Renew renew => Leases.Renew(renew, now),
-            WriteOperation.TakeOver takeOver => TakeOver(takeOver, now),
+            WriteOperation.TakeOver takeOver => Leases.TakeOver(takeOver, now),
             WriteOperation.Release release => Leases.Release(release),
             WriteOperation.Expire expire => Leases.Expire(expire),
             WriteOperation.EndLease end => Leases.End(end, now),
@@ -215,22 +213,6 @@ public sealed class ReplicationCore
             WriteOperation.Disconnect disconnect => Disconnect(disconnect, now),
             _ => throw new InvariantViolationException($"{operation.GetType()} is not a write operation."),
         };
-
-    private TrackResult TakeOver(WriteOperation.TakeOver takeOver, MonotonicTime now)
-    {
-        var isHeld = Set.GetLocal(takeOver.Id) is not null;
-        var result = Leases.TakeOver(takeOver, now);
-        if (isHeld && result.Status == TrackStatus.Tracked)
-            OnLeaseReplaced(takeOver.Id, now);
-        return result;
-    }
-
-    // A takeover is no sign of life, so the replaced presence was last seen at its last renewal.
-    private void OnLeaseReplaced(PresenceId id, MonotonicTime now)
-    {
-        _silentOwners.Add(id, Leases.RenewedAt(id));
-        _silentOwners.OnEnded(id, now);
-    }
 
     private TrackResult Disconnect(WriteOperation.Disconnect disconnect, MonotonicTime now)
     {
@@ -414,12 +396,7 @@ public sealed class ReplicationCore
     private void CompleteBatch(MonotonicTime now, List<ReplicationEffect> effects, ReadOnlySpan<ReplicationEffect> answers = default)
     {
         var batch = Set.CompleteBatch();
-        foreach (var id in batch.EndedAutomatically)
-        {
-            if (Leases.RenewalOf(id) != default)
-                OnLeaseReplaced(id, now);
-        }
-
+        Leases.RecordLastRenewals(batch);
         batch = _silentOwners.Annotate(batch, now);
         Publish(batch, effects);
         Leases.BatchCompleted(batch, now, effects);

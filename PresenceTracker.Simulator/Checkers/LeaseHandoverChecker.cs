@@ -75,7 +75,6 @@ internal sealed class LeaseHandoverChecker : Checker
             foreach (var lease in Leases.Values.Where(lease => lease is { HasEnded: false, WrittenAt: not null } && !MayBeLost(lease)))
             {
                 var error = node.LastSeen.Find(lease.Id.Key) - lease.SeenAt;
-                error -= Math.Clamp(error ?? 0, 0, lease.RenewalDuration.Ticks);
                 if (lease.IsInvisible ? error is not null : error is null || Math.Abs(error.Value) > LastSeenTolerance.Ticks)
                     throw Violation(
                         $"on {node}, {lease.Id} was last seen {error / TimeSpan.TicksPerMillisecond} ms after its last renewal"

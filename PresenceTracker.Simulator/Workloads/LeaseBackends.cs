@@ -114,12 +114,13 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
             var isTakeover = !isFirst && results[0].Status == TrackStatus.Tracked;
             var duration = cluster.Events.Now - began;
 
-            // Nor do they decide between a takeover from a silent holder and that holder's own offer, which can have the same term.
+            // A takeover from a silent holder can have the same term as that holder's offer. The guarantees let either win.
             if (isTakeover && duration >= Silence && !_stopping.Contains(node))
                 return;
 
-            if (operation is WriteOperation.Track)
-                lease.RenewalDuration = duration;
+            // A slow renewal took effect at some time during its call.
+            if (operation is WriteOperation.Track && duration >= Silence)
+                lease.SeenAt += duration.Ticks / 2;
             var pause =
                 duration >= Silence ? TakeoverMax
                 : isTakeover ? Silence
@@ -142,9 +143,6 @@ internal sealed record ExpectedLease(PresenceId Id, bool IsInvisible, long Since
 
     /// <summary>The last renewal, in UTC ticks.</summary>
     public long SeenAt { get; set; }
-
-    /// <summary>How long the last renewal took. It took effect at some time during that call.</summary>
-    public TimeSpan RenewalDuration { get; set; }
 
     /// <summary>When the last call completed; null while its outcome is unknown.</summary>
     public MonotonicTime? WrittenAt { get; set; }
