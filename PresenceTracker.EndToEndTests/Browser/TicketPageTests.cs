@@ -89,6 +89,24 @@ public sealed class TicketPageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(page.Locator("#problem")).ToBeHiddenAsync();
     }
 
+    [BrowserFact]
+    public async Task A_rejection_after_an_outage_replaces_the_message_about_the_outage()
+    {
+        await using var host = await HostNode.StartAsync();
+        await using var browser = new RemoteBrowser(chromium);
+        var page = await browser.OpenAsync($"{host.Url}ticket.html");
+        await page.ShowsAvatarsAsync("ann");
+        browser.LinkOf(page).Partition();
+        await Expect(page.Locator("#problem")).ToContainTextAsync("is not responding");
+
+        // The page must not depend on a moment without any error, which a rejected connection does not have.
+        await page.EvaluateAsync("addEventListener('presence-change', event => event.detail.error || event.stopPropagation(), true)");
+        await host.Tracker.BanAsync("ann", TimeSpan.FromHours(1), reason: "spam");
+        browser.LinkOf(page).Heal();
+
+        await Expect(page.Locator("#problem")).ToContainTextAsync("spam");
+    }
+
     private static Task<IPage> OpenAsBobAsync(IPage page) =>
         page.RunAndWaitForPopupAsync(() => page.GetByText("Open this ticket as bob").ClickAsync());
 

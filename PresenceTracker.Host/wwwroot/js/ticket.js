@@ -39,13 +39,22 @@ function showSource(needsToken) {
 
 const firstFailed = () => [...byId('ticket').querySelectorAll('[topic]')].find(element => element.error);
 
-let diagnosis;
+let shownFailure;
 
 async function showProblem() {
-    // Only an ordinary request returns the node's reason for rejecting a connection. All elements fail together, and share one.
-    diagnosis = firstFailed() ? diagnosis ?? negotiate().then(() => undefined, error => error) : undefined;
-    const cause = await diagnosis;
-    const error = firstFailed() && (cause ?? firstFailed().error);
+    // Each element reports the same failure, so only the first report is handled.
+    const failure = firstFailed()?.error;
+    if (failure?.message === shownFailure?.message) {
+        return;
+    }
+
+    // Only an ordinary request returns the node's reason for rejecting a connection.
+    shownFailure = failure;
+    const error = failure && await negotiate().then(() => failure, cause => cause);
+    if (failure !== shownFailure) {
+        return;
+    }
+
     show(byId('problem'), error?.message);
     if (error?.status === UNAUTHORIZED || error?.code === 'Unauthenticated') {
         showSource(true);
