@@ -34,6 +34,23 @@ public sealed class ElementLayoutTests(Chromium chromium) : ElementTest(chromium
     }
 
     [BrowserFact]
+    public async Task Many_avatars_wrap_in_a_sidebar_instead_of_widening_it()
+    {
+        await TrackUsersAsync(30);
+        var page = await OpenAsync(
+            "ann",
+            """
+            <div style="display: grid; grid-template-columns: 3fr 1fr; width: 800px">
+              <p>Ticket</p><aside><presence-avatars topic="room" max="30"></presence-avatars></aside>
+            </div>
+            """
+        );
+        await Assertions.Expect(page.Locator("[part=avatar]")).ToHaveCountAsync(30);
+
+        Assert.Equal(200, await page.Locator("aside").EvaluateAsync<int>("sidebar => sidebar.offsetWidth"));
+    }
+
+    [BrowserFact]
     public async Task Avatars_are_one_tab_stop_in_which_the_arrow_keys_move_and_the_focus_survives_a_leave()
     {
         await TrackUsersAsync(3);

@@ -1757,6 +1757,7 @@ var Row = class {
 var DEFAULT_MAX = 5;
 var AVATARS_MAX = 100;
 var ACTIVITIES_MAX = 3;
+var ONE_LINE_MAX = 10;
 var STYLES2 = `
   :host { display: inline-flex; vertical-align: middle; max-width: 100% }
   [hidden] { display: none }
@@ -1767,6 +1768,7 @@ var STYLES2 = `
     width: max-content; max-width: calc(100vw - 2rem); font-style: normal; font-weight: 600; line-height: 1; letter-spacing: 0;
     white-space: nowrap; cursor: default; -webkit-user-select: none; user-select: none;
   }
+  .list.long { width: auto }
   .list:dir(rtl) { --next: calc(var(--overlap) - 50%) }
   .avatar, .more {
     position: relative; display: grid; place-items: center; min-width: var(--size); height: var(--size); border-radius: var(--size);
@@ -1852,6 +1854,7 @@ var PresenceAvatarsElement = class extends TopicElement {
     this.#avatars = new Map(users.map((user) => [user.key, avatarOf(user)]));
     const more = rest > 0 ? [this.#more.update(rest, this.#activeInRest, this.#known !== void 0, locale)] : [];
     this.#focus.update(() => setChildren(this.#list, [...this.#avatars.values(), ...more].map((child) => child.element)));
+    this.#list.classList.toggle("long", users.length > ONE_LINE_MAX);
     setAttributes(this.#list, { "aria-label": count > 0 ? page.settings.strings.avatars : void 0 });
     this.#tooltip.refresh();
     this.#userList?.render(locale);

@@ -18,6 +18,9 @@ const DEFAULT_MAX = 5;
 const AVATARS_MAX = 100;
 const ACTIVITIES_MAX = 3;
 
+// A longer line would take too much from the columns beside it, so it wraps like text.
+const ONE_LINE_MAX = 10;
+
 // The list claims one line from a table or a flex container. It wraps only if the window or its frame is narrower than that.
 // Each face has a gap cut out for the next one. Unlike a border, that fits any background.
 const STYLES = `
@@ -30,6 +33,7 @@ const STYLES = `
     width: max-content; max-width: calc(100vw - 2rem); font-style: normal; font-weight: 600; line-height: 1; letter-spacing: 0;
     white-space: nowrap; cursor: default; -webkit-user-select: none; user-select: none;
   }
+  .list.long { width: auto }
   .list:dir(rtl) { --next: calc(var(--overlap) - 50%) }
   .avatar, .more {
     position: relative; display: grid; place-items: center; min-width: var(--size); height: var(--size); border-radius: var(--size);
@@ -139,6 +143,7 @@ export class PresenceAvatarsElement extends TopicElement {
     this.#avatars = new Map(users.map(user => [user.key, avatarOf(user)]));
     const more = rest > 0 ? [this.#more.update(rest, this.#activeInRest, this.#known !== undefined, locale)] : [];
     this.#focus.update(() => setChildren(this.#list, [...this.#avatars.values(), ...more].map(child => child.element)));
+    this.#list.classList.toggle("long", users.length > ONE_LINE_MAX);
     setAttributes(this.#list, { "aria-label": count > 0 ? page.settings.strings.avatars : undefined });
     this.#tooltip.refresh();
     this.#userList?.render(locale);
