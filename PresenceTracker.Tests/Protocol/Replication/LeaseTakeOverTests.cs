@@ -42,6 +42,18 @@ public sealed class LeaseTakeOverTests
         Assert.Equal(expected, Write(Offer(TimeSpan.FromSeconds(remainingSeconds))).Result.Status);
     }
 
+    [Theory]
+    [InlineData(40, TrackStatus.NotTracked)]
+    [InlineData(55, TrackStatus.Tracked)]
+    public void An_offer_with_the_holders_term_wins_unless_the_holder_has_a_later_renewal(int remainingSeconds, TrackStatus expected)
+    {
+        var term = Write(Offer(expiresIn: Minute)).Presence!.Term;
+        _core.Advance(TimeSpan.FromSeconds(10));
+        var lease = Offer(TimeSpan.FromSeconds(remainingSeconds)).Lease with { Term = term };
+
+        Assert.Equal(expected, Write(new WriteOperation.TakeOver(lease, "next", Until: _core.Now)).Result.Status);
+    }
+
     [Fact]
     public void A_request_for_the_clock_does_not_end_a_lease_that_is_older_than_the_clock()
     {
