@@ -160,15 +160,8 @@ internal static class ScenariosCommand
                 [
                     new ConnectionsScenario(isOverload: false, parsed.GetValue(connections), parsed.GetValue(hold)),
                     new ConnectionsScenario(isOverload: true, parsed.GetValue(connections), parsed.GetValue(hold)),
-                    new SmallScenario(
-                        parsed.GetValue(servers),
-                        parsed.GetValue(millicores),
-                        parsed.GetValue(peakRate),
-                        parsed.GetValue(precompiled),
-                        parsed.GetRequiredValue(senders),
-                        parsed.GetRequiredValue(warmup),
-                        WithPeers(parsed)
-                    ),
+                    Small(parsed, parsed.GetValue(precompiled), SmallRuns(parsed)),
+                    new SmallSettingsScenario(isPrecompiled => Small(parsed, isPrecompiled, [SmallSettingsScenario.Run])),
                     new DeployScenario(
                         DeployKind.Large,
                         Clients(parsed) ?? DeployScenario.LargeClientsDefault,
@@ -192,6 +185,19 @@ internal static class ScenariosCommand
                     ),
                 ]
             );
+
+        SmallScenario Small(ParseResult parsed, bool isPrecompiled, SmallScenario.Run[] runs) =>
+            new(parsed.GetValue(servers), parsed.GetValue(millicores), parsed.GetValue(peakRate), isPrecompiled, runs, WithPeers(parsed));
+
+        // Unless the user selects the runs, the one that has its own benchmark is left out.
+        SmallScenario.Run[] SmallRuns(ParseResult parsed)
+        {
+            var isSelected = parsed.GetResult(senders) is { Implicit: false } || parsed.GetResult(warmup) is { Implicit: false };
+            var runs = parsed
+                .GetRequiredValue(warmup)
+                .SelectMany(state => parsed.GetRequiredValue(senders).Select(kind => new SmallScenario.Run(kind, state)));
+            return [.. runs.Where(run => isSelected || run != SmallSettingsScenario.Run)];
+        }
 
         bool WithPeers(ParseResult parsed) => !parsed.GetValue(withoutPeers) && !parsed.GetValue(brief);
 

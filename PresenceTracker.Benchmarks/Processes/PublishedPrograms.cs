@@ -4,12 +4,13 @@ namespace PresenceTracker.Benchmarks.Processes;
 internal static class PublishedPrograms
 {
     private static readonly Lazy<Task<string>> Host = new(() => PublishAsync("PresenceTracker.Host"));
+    private static readonly Lazy<Task<string>> Benchmarks = new(() => PublishAsync("PresenceTracker.Benchmarks"));
 
     /// <summary>Returns the path of the Host's DLL. The first call publishes it.</summary>
     public static Task<string> HostAsync() => Host.Value;
 
     /// <summary>Publishes this program, which contains the benchmarks' servers, and returns the path of its DLL.</summary>
-    public static Task<string> BenchmarksAsync() => PublishAsync("PresenceTracker.Benchmarks");
+    public static Task<string> BenchmarksAsync() => Benchmarks.Value;
 
     private static async Task<string> PublishAsync(string project)
     {

@@ -4,14 +4,13 @@ namespace PresenceTracker.Benchmarks.Scenarios;
 
 /// <param name="millicores">The CPU limit of each server, in thousandths of a CPU.</param>
 /// <param name="peakRate">Updates per second.</param>
-/// <param name="variants">Each runs on new servers, because unfinished JIT compilation is part of the result.</param>
+/// <param name="runs">Each has new servers, because unfinished JIT compilation is part of the result.</param>
 internal sealed class SmallScenario(
     int serverCount,
     int millicores,
     int peakRate,
     bool isPrecompiled,
-    Senders[] variants,
-    Warmup[] warmups,
+    SmallScenario.Run[] runs,
     bool withPeers
 ) : Scenario
 {
@@ -45,7 +44,7 @@ internal sealed class SmallScenario(
             {JoinSeconds} s. They send {NormalRate} updates per second for {ColdSeconds} s (cold) or {WarmSeconds} s (warm), and then
             {peakRate:n0} for a minute. A cold server is still compiling when that peak begins. A quiet room of
             {QuietMembers} changes twice per second meanwhile. Times are medians during that peak. A stale client lacks a last
-            value 10 s later. The figures in parentheses are those of SignalR with presence in Redis.
+            value 10 s later. Each column is one run. The figures in parentheses are those of SignalR with presence in Redis.
             """;
 
     private double Cpus => millicores / 1e3;
@@ -62,7 +61,7 @@ internal sealed class SmallScenario(
 
         _precompiled = isPrecompiled ? await PublishedPrograms.BenchmarksAsync() : null;
         List<ScenarioLine> lines = [];
-        foreach (var run in warmups.SelectMany(warmup => variants.Select(senders => new Run(senders, warmup))))
+        foreach (var run in runs)
         {
             var ofRun = await CompareAsync(run, progress);
             Array.ForEach(ofRun, line => progress(LineText.Of(line)));
@@ -230,7 +229,7 @@ internal sealed class SmallScenario(
         }
     }
 
-    private sealed record Run(Senders Senders, Warmup Warmup)
+    internal sealed record Run(Senders Senders, Warmup Warmup)
     {
         public bool IsWarm => Warmup == Warmup.Warm;
 
