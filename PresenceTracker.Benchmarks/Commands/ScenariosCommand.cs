@@ -63,19 +63,23 @@ internal static class ScenariosCommand
             "a multiple of 10 up to 18000",
             count => count is >= 0 and <= 18_000 && count % 10 == 0
         );
-        var servers = NumberOption("--servers", "The number of servers in the deploy and small benchmarks.", 3, "1 to 10", count =>
-            count is >= 1 and <= 10
+        var servers = NumberOption(
+            "--servers",
+            "The number of servers in the deploy, small and small-settings benchmarks.",
+            3,
+            "1 to 10",
+            count => count is >= 1 and <= 10
         );
         var millicores = NumberOption(
             "--millicores",
-            "The CPU limit of each server in the small benchmark.",
+            "The CPU limit of each server in the small and small-settings benchmarks.",
             SmallScenario.MillicoresDefault,
             "at least 100",
             count => count >= 100
         );
         var peakRate = NumberOption(
             "--peak-rate",
-            "Updates per second in the small benchmark.",
+            "Updates per second in the small and small-settings benchmarks.",
             SmallScenario.PeakRateDefault,
             "at least 10",
             count => count >= 10
@@ -189,14 +193,15 @@ internal static class ScenariosCommand
         SmallScenario Small(ParseResult parsed, bool isPrecompiled, SmallScenario.Run[] runs) =>
             new(parsed.GetValue(servers), parsed.GetValue(millicores), parsed.GetValue(peakRate), isPrecompiled, runs, WithPeers(parsed));
 
-        // Unless the user selects the runs, the one that has its own benchmark is left out.
+        // The performance page shows each run once, so it omits the one that small-settings repeats.
         SmallScenario.Run[] SmallRuns(ParseResult parsed)
         {
             var isSelected = parsed.GetResult(senders) is { Implicit: false } || parsed.GetResult(warmup) is { Implicit: false };
+            var includesAll = isSelected || parsed.GetValue(write) is null;
             var runs = parsed
                 .GetRequiredValue(warmup)
                 .SelectMany(state => parsed.GetRequiredValue(senders).Select(kind => new SmallScenario.Run(kind, state)));
-            return [.. runs.Where(run => isSelected || run != SmallSettingsScenario.Run)];
+            return [.. runs.Where(run => includesAll || run != SmallSettingsScenario.Run)];
         }
 
         bool WithPeers(ParseResult parsed) => !parsed.GetValue(withoutPeers) && !parsed.GetValue(brief);

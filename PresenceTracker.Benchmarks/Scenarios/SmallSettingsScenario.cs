@@ -18,7 +18,7 @@ internal sealed class SmallSettingsScenario(Func<bool, SmallScenario> create) : 
         $"""
             Cold servers receive the meta updates of `small`. The precompiled ones use ReadyToRun, `DOTNET_TieredPGO=0` and
             `DOTNET_TC_DelaySingleProcMultiplier=1`. The settings alternate {Rounds} times. Counts of clients are those of the worst run, and
-            the other figures are medians. Those in parentheses are for SignalR with presence in Redis, with the same settings.
+            the other figures are medians. Figures in parentheses are for SignalR with presence in Redis, with the same settings.
             """;
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
