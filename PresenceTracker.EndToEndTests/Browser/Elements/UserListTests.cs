@@ -192,6 +192,31 @@ public sealed class UserListTests(Chromium chromium, ITestOutputHelper output) :
         await Assertions.Expect(page.GetByLabel("zoe is editing")).ToHaveCountAsync(1);
     }
 
+    [BrowserFact]
+    public async Task The_views_for_activities_give_way_to_the_applications_views_at_the_servers_limit()
+    {
+        var head = $$"""
+            <script type="module">
+              import { configure, PresenceClient } from "{{Script}}";
+              window.client = new PresenceClient("/hubs/presence");
+              configure({ client });
+            </script>
+            """;
+        var page = await OpenAsync("ann", await FillRowsAsync(10, max: 11), head);
+        await Assertions.Expect(page.GetByLabel("zoe is editing")).ToHaveCountAsync(10);
+
+        // Closing other views would not help this one.
+        await page.EvaluateAsync("() => { oversized = client.watchPage('own', { limit: 501 }) }");
+        await page.WaitForFunctionAsync("oversized.error?.code === 'LimitExceeded'");
+        await TrackAsync("zoa", new { activity = "drawing" }, "row:0");
+        await Assertions.Expect(page.GetByLabel("zoa is drawing")).ToHaveCountAsync(1);
+
+        await page.EvaluateAsync("() => { views = Array.from({ length: 90 }, (_, row) => client.watchPage(`own:${row}`, { limit: 1 })) }");
+
+        await page.WaitForFunctionAsync("views.every(view => view.status === 'active')");
+        Assert.Equal(10, await page.EvaluateAsync<int>("document.querySelectorAll(':state(active)').length"));
+    }
+
     private static async Task TapAsync(ILocator target)
     {
         var (box, session) = ((await target.BoundingBoxAsync())!, await target.Page.Context.NewCDPSessionAsync(target.Page));

@@ -1,3 +1,6 @@
+// src/elements/avatars.ts
+import { PREVIEW_MAX as PREVIEW_MAX2 } from "./index.js";
+
 // src/elements/attributes.ts
 import { isValidName, NAME_BYTES_MAX, RESERVED_KEY } from "./index.js";
 function invalidAttribute(element, name, expected) {
@@ -560,7 +563,7 @@ var SharedConnection = class {
   observer;
   /** The avatars that have more users than they show, oldest first. See `Reader.withNextUsers`. */
   overflowing = /* @__PURE__ */ new Set();
-  /** Whether a view has exceeded a limit of the server. Optional views then give way. */
+  /** Whether a view of an element or of the application has exceeded a limit of the server. Optional views then give way. */
   hasReachedLimit = false;
   #closeStore;
   #requests = /* @__PURE__ */ new Map();
@@ -576,6 +579,10 @@ var SharedConnection = class {
       }
       observer.changed();
     });
+    client.viewRouter.onLimitExceeded = () => {
+      this.hasReachedLimit = this.overflowing.size > 0;
+      observer.changed();
+    };
   }
   /** Not the client's status, which stays `connected` in the back/forward cache. */
   get isOpen() {
@@ -767,8 +774,8 @@ var IdleWatchers = class {
 
 // src/elements/reader.ts
 import { RefusedError } from "./index.js";
+import { PREVIEW_MAX } from "./index.js";
 import { policyOf as policyOf2 } from "./index.js";
-var PREVIEW_MAX = 10;
 var NEXT_USERS = 20;
 var NEXT_PAGES_MAX = 10;
 var Reader = class Reader {
@@ -920,13 +927,9 @@ var Reader = class Reader {
     return users;
   }
   #view(wanted) {
-    const { store, observer, hasReachedLimit } = this.#connection;
+    const { store } = this.#connection;
     wanted.isOptional ??= this.#isOptional;
     const view = store.views.get(wanted);
-    if (view?.error?.code === "LimitExceeded" && !hasReachedLimit) {
-      this.#connection.hasReachedLimit = true;
-      observer.changed();
-    }
     return [this.#request(wanted, () => store.addView(wanted)), view];
   }
   #request(identity, add, version) {
@@ -1830,7 +1833,7 @@ var PresenceAvatarsElement = class extends TopicElement {
   read(reader) {
     const { topic, join, max, excludeSelf } = this;
     const limit = excludeSelf ? max + 1 : max;
-    const { users, count } = join || max > PREVIEW_MAX ? reader.page(topic, limit) : reader.preview(topic, Math.min(limit, PREVIEW_MAX));
+    const { users, count } = join || max > PREVIEW_MAX2 ? reader.page(topic, limit) : reader.preview(topic, Math.min(limit, PREVIEW_MAX2));
     const self = excludeSelf ? reader.ownKey(topic, users) : void 0;
     const others = users.filter((user) => user.key !== self);
     const isSelfCounted = others.length < users.length || self && join && count > users.length && reader.find(topic, self) !== null;

@@ -237,6 +237,10 @@ function logUnknown(log, others, expected) {
   }
 }
 
+// src/common/view-limits.ts
+var PAGE_LIMIT_MAX = 500;
+var PREVIEW_MAX = 10;
+
 // src/connections/credentials-check.ts
 var TIMEOUT_MS = 2e3;
 var PAUSE_MS = 5e3;
@@ -2792,6 +2796,8 @@ var Topics = class {
 
 // src/subscriptions/view-router.ts
 var ViewRouter = class {
+  /** Called each time the server rejects any of the client's views because the connection has reached a limit. */
+  onLimitExceeded;
   #handlers = /* @__PURE__ */ new Map();
   #nextId = 0;
   /** Returns the id. Its prefix sets it apart from the ids of views that the application opens on the same connection. */
@@ -3240,6 +3246,9 @@ var ViewSubscription = class {
         if (isSame(query, part.desired)) {
           this.#parts.filter((each) => !each.server?.accepted).forEach((each) => this.#clearContent(each));
           this.#watchRetry.rejected(error);
+          if (error.code === "LimitExceeded" && isWithinFixedLimits(query)) {
+            this.#router.onLimitExceeded?.();
+          }
         }
       }
     };
@@ -3322,6 +3331,7 @@ var ViewSubscription = class {
 var jsonCache = /* @__PURE__ */ new WeakMap();
 var jsonOf = (query) => jsonCache.get(query) ?? jsonCache.set(query, JSON.stringify(query)).get(query);
 var isSame = (one, other) => (one && jsonOf(one)) === (other && jsonOf(other));
+var isWithinFixedLimits = ({ limit = 0, preview = 0 }) => limit <= PAGE_LIMIT_MAX && preview <= PREVIEW_MAX;
 var growthOf = (part) => namesIn(part.desired).length - namesIn(part.server?.accepted).length;
 var viewsUnsupported = (cause) => new RefusedError("The hub has no WatchPresenceView method. Views need PresenceTracker 0.4 or later.", { cause, code: "InvalidRequest" });
 var firstFrameTimeout = () => new RefusedError(`The server did not send the view within ${FIRST_FRAME_TIMEOUT_MS / 1e3} seconds.`, { code: "Timeout" });
@@ -3792,7 +3802,6 @@ var PresenceClient = class PresenceClient extends Unproxied {
 
 // src/scroll-follower.ts
 var OVERSCAN_ROWS = 15;
-var PAGE_LIMIT_MAX = 500;
 var FIRST_RANGE = { offset: 0, limit: 2 * OVERSCAN_ROWS };
 function layOut({ users, offset, total, status }, requested, rowHeight) {
   const loaded = users.map((_, row) => offset + row);
@@ -3978,6 +3987,8 @@ export {
   LookupView,
   NAME_BYTES_MAX,
   NO_GROUPS,
+  PAGE_LIMIT_MAX,
+  PREVIEW_MAX,
   PageView,
   Presence,
   PresenceClient,

@@ -1,8 +1,8 @@
 import type { AnyMeta, PageFilter, PageRange, PresenceUser, SubscriptionStatus } from "./common/types.js";
+import { PAGE_LIMIT_MAX } from "./common/view-limits.js";
 
 // The rows that are loaded on each side of the visible ones.
 const OVERSCAN_ROWS = 15;
-const PAGE_LIMIT_MAX = 500;
 
 export interface ListOptions extends PageFilter {
   /** The height of every row, as a positive number of CSS pixels. */

@@ -1,3 +1,4 @@
+import { PREVIEW_MAX } from "../common/view-limits.js";
 import { isSet, readFlag, readInteger } from "./attributes.js";
 import { Avatar, AVATAR_STYLES } from "./avatar.js";
 import { createPart, setAttributes, setChildren } from "./dom.js";
@@ -7,7 +8,7 @@ import { OVERLAY_STYLES } from "./overlay.js";
 import { type Declaration, page } from "./page.js";
 import type { Content } from "./presence-element.js";
 import { activitiesOf, toElementUser } from "./profile.js";
-import { type FirstUsers, PREVIEW_MAX, type Reader } from "./reader.js";
+import type { FirstUsers, Reader } from "./reader.js";
 import { RovingFocus } from "./roving-focus.js";
 import { Tooltip, TOOLTIP_STYLES } from "./tooltip.js";
 import { TopicElement } from "./topic-element.js";

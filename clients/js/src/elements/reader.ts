@@ -1,13 +1,12 @@
 import { RefusedError } from "../common/refused-error.js";
 import type { PageRange, PresenceUser } from "../common/types.js";
+import { PREVIEW_MAX } from "../common/view-limits.js";
 import { policyOf } from "../connections/error-policy.js";
 import type { ViewRequest } from "../store/hook-views.js";
 import type { HookRequest } from "../store/shared-topic.js";
 import type { CountsView, KeysView, PageView, View } from "../views.js";
 import type { SharedConnection, SharedRequest } from "./shared-connection.js";
 
-// The server's limit.
-export const PREVIEW_MAX = 10;
 const NEXT_USERS = 20;
 
 // Each costs a call, and one of the connection's 100 views.
@@ -208,14 +207,9 @@ export class Reader {
   }
 
   #view<TView extends View>(wanted: ViewRequest): [SharedRequest, TView | undefined] {
-    const { store, observer, hasReachedLimit } = this.#connection;
+    const { store } = this.#connection;
     wanted.isOptional ??= this.#isOptional;
     const view = store.views.get(wanted) as TView | undefined;
-    if (view?.error?.code === "LimitExceeded" && !hasReachedLimit) {
-      this.#connection.hasReachedLimit = true;
-      observer.changed();
-    }
-
     return [this.#request(wanted, () => store.addView(wanted)), view];
   }
 

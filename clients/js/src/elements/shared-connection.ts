@@ -32,7 +32,7 @@ export class SharedConnection {
   /** The avatars that have more users than they show, oldest first. See `Reader.withNextUsers`. */
   readonly overflowing = new Set<string>();
 
-  /** Whether a view has exceeded a limit of the server. Optional views then give way. */
+  /** Whether a view of an element or of the application has exceeded a limit of the server. Optional views then give way. */
   hasReachedLimit = false;
   readonly #closeStore: () => void;
   readonly #requests = new Map<string, SharedRequest>();
@@ -50,6 +50,10 @@ export class SharedConnection {
 
       observer.changed();
     });
+    client.viewRouter.onLimitExceeded = () => {
+      this.hasReachedLimit = this.overflowing.size > 0;
+      observer.changed();
+    };
   }
 
   /** Not the client's status, which stays `connected` in the back/forward cache. */

@@ -1,4 +1,5 @@
 import { RefusedError } from "../common/refused-error.js";
+import { PAGE_LIMIT_MAX, PREVIEW_MAX } from "../common/view-limits.js";
 import type { Session } from "../connections/session.js";
 import type { Reconciler, Step, Subscription } from "./reconciler.js";
 import { Retry } from "./retry.js";
@@ -130,6 +131,9 @@ export class ViewSubscription implements Subscription {
           // Content from an earlier connection would never be updated.
           this.#parts.filter(each => !each.server?.accepted).forEach(each => this.#clearContent(each));
           this.#watchRetry.rejected(error);
+          if (error.code === "LimitExceeded" && isWithinFixedLimits(query)) {
+            this.#router.onLimitExceeded?.();
+          }
         }
       },
     };
@@ -226,6 +230,8 @@ export class ViewSubscription implements Subscription {
 const jsonCache = new WeakMap<ViewQuery, string>();
 const jsonOf = (query: ViewQuery): string => jsonCache.get(query) ?? jsonCache.set(query, JSON.stringify(query)).get(query)!;
 const isSame = (one: ViewQuery | undefined, other: ViewQuery | undefined): boolean => (one && jsonOf(one)) === (other && jsonOf(other));
+
+const isWithinFixedLimits = ({ limit = 0, preview = 0 }: ViewQuery): boolean => limit <= PAGE_LIMIT_MAX && preview <= PREVIEW_MAX;
 
 const growthOf = (part: Part): number => namesIn(part.desired).length - namesIn(part.server?.accepted).length;
 
