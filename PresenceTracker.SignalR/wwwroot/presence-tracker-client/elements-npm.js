@@ -579,9 +579,11 @@ var SharedConnection = class {
       }
       observer.changed();
     });
-    client.viewRouter.onLimitExceeded = () => {
+    client.reconciler.closeOptionalViews = async () => {
       this.hasReachedLimit = this.overflowing.size > 0;
       observer.changed();
+      await void 0;
+      await void 0;
     };
   }
   /** Not the client's status, which stays `connected` in the back/forward cache. */

@@ -1707,6 +1707,8 @@ var Reconciler = class {
   moveStage;
   /** The old connection of a move, while restoring and flushing. */
   previousSession;
+  /** Closes the views that the elements can do without, and resolves when their removals are due. */
+  closeOptionalViews;
   #waiters = /* @__PURE__ */ new Set();
   #connection;
   #tokens;
@@ -1832,11 +1834,16 @@ var Reconciler = class {
     } catch (error) {
       refusal = error instanceof RefusedError ? error : new RefusedError(String(error), { cause: error, code: "InvalidRequest" });
     }
+    const hasRemoval = () => this.#removalsAccepted !== removalsBefore || this.#has("remove");
+    const makeRoom = refusal && step.isAtViewLimit?.(refusal) && this.closeOptionalViews;
+    if (makeRoom && !hasRemoval()) {
+      await makeRoom();
+    }
     if (session.ended.aborted) {
       return;
     }
     this.run(() => {
-      const mayLackRoom = refusal && step.kind === "add" && (this.#removalsAccepted !== removalsBefore || this.#has("remove"));
+      const mayLackRoom = refusal && (step.kind === "add" || makeRoom) && hasRemoval();
       this.#removalsAccepted += Number(step.kind === "remove" && !refusal);
       this.#inFlight.delete(subscription);
       if (mayLackRoom) {
@@ -2796,8 +2803,6 @@ var Topics = class {
 
 // src/subscriptions/view-router.ts
 var ViewRouter = class {
-  /** Called each time the server rejects any of the client's views because the connection has reached a limit. */
-  onLimitExceeded;
   #handlers = /* @__PURE__ */ new Map();
   #nextId = 0;
   /** Returns the id. Its prefix sets it apart from the ids of views that the application opens on the same connection. */
@@ -3242,13 +3247,11 @@ var ViewSubscription = class {
     return {
       kind: part.server?.accepted ? "change" : "add",
       run: (session) => this.#watch(session, part, query),
+      isAtViewLimit: (error) => error.code === "LimitExceeded" && isWithinFixedLimits(query) && isSame(query, part.desired),
       rejected: (error) => {
         if (isSame(query, part.desired)) {
           this.#parts.filter((each) => !each.server?.accepted).forEach((each) => this.#clearContent(each));
           this.#watchRetry.rejected(error);
-          if (error.code === "LimitExceeded" && isWithinFixedLimits(query)) {
-            this.#router.onLimitExceeded?.();
-          }
         }
       }
     };

@@ -50,9 +50,11 @@ export class SharedConnection {
 
       observer.changed();
     });
-    client.viewRouter.onLimitExceeded = () => {
+    client.reconciler.closeOptionalViews = async () => {
       this.hasReachedLimit = this.overflowing.size > 0;
       observer.changed();
+      await undefined; // The elements drop their requests in a microtask.
+      await undefined; // The store applies that in the next one.
     };
   }
 

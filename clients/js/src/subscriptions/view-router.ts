@@ -9,8 +9,6 @@ export interface ViewHandler {
 
 /** Assigns the ids of a client's views, and routes the server's events to them. Ids are never reused, so late events are ignored. */
 export class ViewRouter {
-  /** Called each time the server rejects any of the client's views because the connection has reached a limit. */
-  onLimitExceeded: (() => void) | undefined;
   readonly #handlers = new Map<string, ViewHandler>();
   #nextId = 0;
 

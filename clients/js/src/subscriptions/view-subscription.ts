@@ -126,14 +126,12 @@ export class ViewSubscription implements Subscription {
     return {
       kind: part.server?.accepted ? "change" : "add",
       run: session => this.#watch(session, part, query),
+      isAtViewLimit: error => error.code === "LimitExceeded" && isWithinFixedLimits(query) && isSame(query, part.desired),
       rejected: error => {
         if (isSame(query, part.desired)) {
           // Content from an earlier connection would never be updated.
           this.#parts.filter(each => !each.server?.accepted).forEach(each => this.#clearContent(each));
           this.#watchRetry.rejected(error);
-          if (error.code === "LimitExceeded" && isWithinFixedLimits(query)) {
-            this.#router.onLimitExceeded?.();
-          }
         }
       },
     };
