@@ -94,6 +94,35 @@ public sealed class LeaseHandoverTests : VirtualHostsTest
     }
 
     [Fact]
+    public async Task A_lease_goes_to_the_next_peer_if_its_receiver_accepts_it_and_then_stalls()
+    {
+        // A stalled node is not suspected.
+        const string RareProbes = "\npresence.membership.protocol-period = 10s\n";
+        using var log = new RecordingLoggerProvider("PresenceTracker");
+        using var loggers = new LoggerFactory([log]);
+        var stopping = StartNode(options => options.LoggerFactory = loggers, $"{On}{RareProbes}akka.loglevel = WARNING\n").Tracker;
+        var peer = StartNode(options => options.Seeds.Add(stopping.Self.Address), RareProbes).Tracker;
+        await Time.AdvanceAsync(Seconds(5));
+        var receiver = StartNode(options => options.Seeds.Add(peer.Self.Address), $"{RareProbes}presence.flush-window = 1s\n").Tracker;
+        await stopping.TrackAsync(Room, "bot", LongLease);
+        await Time.AdvanceAsync(Seconds(5));
+
+        // This starts a flush window, so the receiver responds to the offer before it replicates the lease.
+        await Time.RunAsync(receiver.TrackAsync(Room, "cat", LongLease));
+        var left = stopping.LeaveAsync();
+        await Time.UntilAsync(() => HoldersOn(receiver).Contains(receiver.Self));
+        InMemoryTransport.Of(receiver).LosesFrames = true;
+        Assert.Equal([stopping.Self], HoldersOn(peer));
+
+        await Time.RunAsync(left);
+        await Time.AdvanceAsync(Seconds(1));
+        Assert.Equal([peer.Self], HoldersOn(peer));
+        Assert.Empty(WarningsIn(log));
+
+        static IEnumerable<NodeId> HoldersOn(Tracker node) => node.GetByKey(Room, "bot").Select(presence => presence.Node);
+    }
+
+    [Fact]
     public async Task A_new_lease_is_on_a_peer_when_the_call_on_a_withdrawn_node_returns()
     {
         var (stopping, peer) = await WithdrawAsync();
@@ -181,13 +210,41 @@ public sealed class LeaseHandoverTests : VirtualHostsTest
 
         Assert.InRange(await Time.UntilAsync(() => left.IsCompleted), TimeSpan.Zero, Seconds(secondsMax));
         await Time.AdvanceAsync(Seconds(1));
-        var warnings = log
-            .Entries.Select(entry => entry.Text)
-            .Where(text => text.Contains("Failed to hand over", StringComparison.Ordinal))
-            .ToList();
+        var warnings = WarningsIn(log);
         Assert.Equal(warns ? 1 : 0, warnings.Count);
         Assert.All(warnings, text => Assert.Contains(" 2 leases", text, StringComparison.Ordinal));
     }
+
+    [Fact]
+    public async Task A_second_warning_counts_only_the_leases_that_were_tracked_after_the_withdrawal()
+    {
+        using var log = new RecordingLoggerProvider("PresenceTracker");
+        var host = await StartHostAsync(seed: null, services =>
+            services
+                .AddLogging(logging => logging.AddProvider(log))
+                .Configure<PresenceTrackerOptions>(options =>
+                    (options.LeaseHandover, options.Hocon) = (true, $"{options.Hocon}\nakka.loglevel = WARNING")
+                )
+        );
+        Task TrackAsync(params string[] keys) =>
+            Time.RunAsync(host.Tracker.TrackManyAsync([.. keys.Select(key => new TrackRequest(Room, key, LongLease, Away))]));
+
+        await TrackAsync("ann", "bob", "cat");
+        host.BeginStop();
+        await Time.UntilAsync(() => !host.Tracker.IsReady);
+        await Time.RunAsync(host.Tracker.UntrackAsync(Room, "ann", LongLease));
+        await TrackAsync("dan", "eve");
+        await Time.RunAsync(host.StopAsync());
+
+        Assert.Collection(
+            WarningsIn(log),
+            text => Assert.Contains(" 3 leases", text, StringComparison.Ordinal),
+            text => Assert.Contains(" 2 leases", text, StringComparison.Ordinal)
+        );
+    }
+
+    private static List<string> WarningsIn(RecordingLoggerProvider log) =>
+        [.. log.Entries.Select(entry => entry.Text).Where(text => text.Contains("Failed to hand over", StringComparison.Ordinal))];
 
     private async Task<T> ResultAsync<T>(Task<T> call)
     {
