@@ -10,7 +10,8 @@ namespace PresenceTracker.EndToEndTests.Browser.Elements;
 /// Serves pages with the elements, without a leave by timeout. The user "ghost" is invisible, and the topic and key "secret" are forbidden.
 /// A hub filter keeps the user "filtered" from looking up their own ID.
 /// </summary>
-public abstract class ElementTest(Chromium chromium) : IClassFixture<Chromium>, IAsyncLifetime
+/// <param name="hasFilter">Whether the hub has that filter, which also makes a client's calls run one at a time.</param>
+public abstract class ElementTest(Chromium chromium, bool hasFilter = true) : IClassFixture<Chromium>, IAsyncLifetime
 {
     private protected const string Script = "/_content/PresenceTracker.SignalR/presence-tracker-client/elements.js";
     private protected const string Avatars = "presence-avatars";
@@ -32,6 +33,9 @@ public abstract class ElementTest(Chromium chromium) : IClassFixture<Chromium>, 
     /// <summary>The server answers a client's message when this has completed.</summary>
     private protected Task MessagesReleased { get; set; } = Task.CompletedTask;
 
+    /// <summary>The authorizer allows a topic when the returned task has completed.</summary>
+    private protected Func<string, Task> TopicReleased { get; set; } = _ => Task.CompletedTask;
+
     /// <summary>A hub filter rejects the other views.</summary>
     private protected Func<JsonElement, bool> AllowsView { get; set; } = _ => true;
 
@@ -42,7 +46,7 @@ public abstract class ElementTest(Chromium chromium) : IClassFixture<Chromium>, 
         _server = await HubApp.StartAsync(
             "presence.leave-grace = 1 h",
             authorizer: new Rules(this),
-            add: services => services.Configure<HubOptions>(hub => hub.AddFilter(new Filter(this))),
+            add: hasFilter ? services => services.Configure<HubOptions>(hub => hub.AddFilter(new Filter(this))) : null,
             map: app =>
             {
                 ElementPages.ServeScripts(app);
@@ -92,6 +96,15 @@ public abstract class ElementTest(Chromium chromium) : IClassFixture<Chromium>, 
             await Task.WhenAll(indexes.Select(index => TrackAsync($"u{index:D6}", new { name = $"User {index}" }, topic)));
     }
 
+    /// <returns>The elements of topics in which the one user without an avatar is editing.</returns>
+    private protected async Task<string> FillRowsAsync(int count, int max)
+    {
+        string[] topics = [.. Enumerable.Range(0, count).Select(row => $"row:{row}")];
+        await Task.WhenAll(topics.Select(topic => TrackUsersAsync(max, topic)));
+        await Task.WhenAll(topics.Select(topic => TrackAsync("zoe", new { activity = "editing" }, topic)));
+        return string.Concat(topics.Select(topic => $"<p><presence-avatars topic={topic} max={max}></presence-avatars>"));
+    }
+
     private protected Task LogsAsync(string text) =>
         Expect.UntilAsync(() => Logged.Any(line => line.Contains(text, StringComparison.Ordinal)), $"the console to show '{text}'");
 
@@ -109,8 +122,11 @@ public abstract class ElementTest(Chromium chromium) : IClassFixture<Chromium>, 
 
     private sealed class Rules(ElementTest test) : StandardPresenceAuthorizer
     {
-        public override ValueTask<PresenceAccess> MayAccessTopicAsync(PresenceCaller caller, string topic, CancellationToken token) =>
-            new(topic == "secret" ? PresenceAccess.Refused("Members only.") : PresenceAccess.Allowed);
+        public override async ValueTask<PresenceAccess> MayAccessTopicAsync(PresenceCaller caller, string topic, CancellationToken token)
+        {
+            await test.TopicReleased(topic);
+            return topic == "secret" ? PresenceAccess.Refused("Members only.") : PresenceAccess.Allowed;
+        }
 
         public override ValueTask<PresenceAccess> MayWatchAsync(
             PresenceCaller caller,

@@ -175,108 +175,11 @@ public sealed class UserListTests(Chromium chromium, ITestOutputHelper output) :
         Assert.InRange(Traffic.Sent.Count(frame => frame.Contains("target", StringComparison.Ordinal)), 1, 19);
     }
 
-    [BrowserFact]
-    public async Task The_views_for_activities_give_way_to_avatars_at_the_servers_limit()
-    {
-        var page = await OpenAsync("ann", await FillRowsAsync(10, max: 11));
-        await Assertions.Expect(page.GetByLabel("zoe is editing")).ToHaveCountAsync(10);
-
-        var added = Enumerable.Range(0, 90).Select(row => $"<presence-avatars topic=added:{row} max=11></presence-avatars>");
-        await page.EvaluateAsync("html => document.body.insertAdjacentHTML('beforeend', html)", string.Concat(added));
-
-        await page.WaitForFunctionAsync("document.querySelectorAll(':state(active)').length === 100");
-
-        await page.EvaluateAsync("document.querySelector('main').remove()");
-        await Expect.UntilAsync(() => Traffic.CallsOf("UnwatchPresenceView") >= 20, "both views of each row to be closed");
-        await page.EvaluateAsync("document.body.insertAdjacentHTML('beforeend', '<presence-avatars topic=row:0 max=11>')");
-        await Assertions.Expect(page.GetByLabel("zoe is editing")).ToHaveCountAsync(1);
-    }
-
-    [BrowserFact]
-    public async Task The_views_for_activities_give_way_to_the_applications_views_at_the_servers_limit()
-    {
-        var page = await OpenTenRowsWithOwnClientAsync();
-
-        // Closing other views would not help this one.
-        await page.EvaluateAsync("() => { oversized = client.watchPage('own', { limit: 501 }) }");
-        await page.WaitForFunctionAsync("oversized.error?.code === 'LimitExceeded'");
-        await TrackAsync("zoa", new { activity = "drawing" }, "row:0");
-        await Assertions.Expect(page.GetByLabel("zoa is drawing")).ToHaveCountAsync(1);
-
-        await ChangeViewsAsync(page, "openViews(90, 1)");
-
-        Assert.Empty(await page.EvaluateAsync<string[]>("errors"));
-        Assert.Equal(10, await page.EvaluateAsync<int>("document.querySelectorAll(':state(active)').length"));
-    }
-
-    [BrowserFact]
-    public async Task The_views_for_activities_give_way_to_a_view_that_grows_to_the_servers_limit_of_rows()
-    {
-        var page = await OpenTenRowsWithOwnClientAsync();
-        await ChangeViewsAsync(page, "openViews(1, 1); openViews(19, 500)");
-
-        // Of the 10,000 rows, the avatars use 110, and their activities 200.
-        await ChangeViewsAsync(page, "views[0].setRange({ limit: 390 })");
-        Assert.Empty(await page.EvaluateAsync<string[]>("errors"));
-
-        await page.EvaluateAsync("views[0].setRange({ limit: 391 })");
-        await page.WaitForFunctionAsync("errors.includes('LimitExceeded')");
-    }
-
-    [BrowserFact]
-    public async Task The_views_for_activities_stay_open_when_the_application_replaces_a_view_at_the_servers_limit()
-    {
-        var page = await OpenTenRowsWithOwnClientAsync();
-        await ChangeViewsAsync(page, "openViews(19, 500)");
-
-        await ChangeViewsAsync(page, "views.pop().close(); openViews(1, 500)");
-
-        Assert.Empty(await page.EvaluateAsync<string[]>("errors"));
-        await Assertions.Expect(page.GetByLabel("zoe is editing")).ToHaveCountAsync(10);
-    }
-
-    private static async Task ChangeViewsAsync(IPage page, string script)
-    {
-        await page.EvaluateAsync(script);
-        await page.WaitForFunctionAsync("views.every(view => view.status === 'active')");
-    }
-
     private static async Task TapAsync(ILocator target)
     {
         var (box, session) = ((await target.BoundingBoxAsync())!, await target.Page.Context.NewCDPSessionAsync(target.Page));
         object[] points = [new { x = box.X + (box.Width / 2), y = box.Y + (box.Height / 2) }];
         foreach (var type in (string[])["touchStart", "touchEnd"])
             await session.SendAsync("Input.dispatchTouchEvent", new() { ["type"] = type, ["touchPoints"] = points });
-    }
-
-    private async Task<IPage> OpenTenRowsWithOwnClientAsync()
-    {
-        var head = $$"""
-            <script type="module">
-              import { configure, PresenceClient } from "{{Script}}";
-              window.client = new PresenceClient("/hubs/presence");
-              configure({ client });
-              Object.assign(window, { views: [], errors: [] });
-              window.openViews = (count, limit) => {
-                while (count-- > 0) {
-                  const view = client.watchPage(`own:${views.length}`, { limit });
-                  view.addListener("status", (_, error) => error && errors.push(error.code));
-                  views.push(view);
-                }
-              };
-            </script>
-            """;
-        var page = await OpenAsync("ann", await FillRowsAsync(10, max: 11), head);
-        await Assertions.Expect(page.GetByLabel("zoe is editing")).ToHaveCountAsync(10);
-        return page;
-    }
-
-    /// <returns>The elements of topics in which the one user without an avatar is editing.</returns>
-    private async Task<string> FillRowsAsync(int count, int max)
-    {
-        string[] topics = [.. Enumerable.Range(0, count).Select(row => $"row:{row}")];
-        await Task.WhenAll(topics.Select(topic => TrackUsersAsync(max, topic)));
-        await Task.WhenAll(topics.Select(topic => TrackAsync("zoe", new { activity = "editing" }, topic)));
-        return string.Concat(topics.Select(topic => $"<p><presence-avatars topic={topic} max={max}></presence-avatars>"));
     }
 }

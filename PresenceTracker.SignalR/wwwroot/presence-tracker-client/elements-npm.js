@@ -556,7 +556,7 @@ var OwnUserId = class {
 };
 
 // src/elements/shared-connection.ts
-var LEAVE_TIMEOUT_MS = 5e3;
+var REMOVAL_TIMEOUT_MS = 5e3;
 var SharedConnection = class {
   client;
   store;
@@ -568,6 +568,8 @@ var SharedConnection = class {
   #closeStore;
   #requests = /* @__PURE__ */ new Map();
   #ownUserId;
+  // Set while the server has not confirmed the removal of a request that gives way.
+  #room;
   constructor(client, observer) {
     this.client = client;
     this.observer = observer;
@@ -579,12 +581,7 @@ var SharedConnection = class {
       }
       observer.changed();
     });
-    client.reconciler.closeOptionalViews = async () => {
-      this.hasReachedLimit = this.overflowing.size > 0;
-      observer.changed();
-      await void 0;
-      await void 0;
-    };
+    client.viewRouter.makeRoom = () => this.#makeRoom();
   }
   /** Not the client's status, which stays `connected` in the back/forward cache. */
   get isOpen() {
@@ -616,6 +613,9 @@ var SharedConnection = class {
       if (!ids.has(id)) {
         this.#requests.delete(id);
         request.remove();
+        if (request.givesWay) {
+          this.#room ??= this.#untilRemoved().finally(() => this.#room = void 0);
+        }
       }
     }
   }
@@ -627,16 +627,28 @@ var SharedConnection = class {
     });
   }
   /** Resolves when the server has confirmed the leaves, or has taken too long. */
-  async leaveAll() {
-    const { reconciler } = this.client;
+  leaveAll() {
     this.keepOnly(/* @__PURE__ */ new Set());
-    await void 0;
-    const hasLeft = () => reconciler.isIdle && ![...reconciler.subscriptions].some((each) => each.nextStep()?.kind === "remove");
-    await reconciler.until(() => !this.isOpen || hasLeft(), LEAVE_TIMEOUT_MS);
+    return this.#untilRemoved();
   }
   /** Leaves first, or the user would stay listed for the leave grace. */
   close() {
     void this.leaveAll().then(this.#closeStore);
+  }
+  #makeRoom() {
+    const required = [...this.#requests].flatMap(([id, { givesWay }]) => givesWay ? [] : id);
+    if (required.length < this.#requests.size) {
+      this.hasReachedLimit = true;
+      this.keepOnly(new Set(required));
+      this.observer.changed();
+    }
+    return this.#room;
+  }
+  async #untilRemoved() {
+    const { reconciler } = this.client;
+    await void 0;
+    const isConfirmed = () => reconciler.isIdle && ![...reconciler.subscriptions].some((each) => each.nextStep()?.kind === "remove");
+    await reconciler.until(() => !this.isOpen || isConfirmed(), REMOVAL_TIMEOUT_MS);
   }
 };
 
@@ -932,7 +944,9 @@ var Reader = class Reader {
     const { store } = this.#connection;
     wanted.isOptional ??= this.#isOptional;
     const view = store.views.get(wanted);
-    return [this.#request(wanted, () => store.addView(wanted)), view];
+    const request = this.#request(wanted, () => store.addView(wanted));
+    request.givesWay = this.#isOptional;
+    return [request, view];
   }
   #request(identity, add, version) {
     const id = JSON.stringify(identity);

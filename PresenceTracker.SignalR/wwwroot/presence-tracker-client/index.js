@@ -1707,8 +1707,6 @@ var Reconciler = class {
   moveStage;
   /** The old connection of a move, while restoring and flushing. */
   previousSession;
-  /** Closes the views that the elements can do without, and resolves when their removals are due. */
-  closeOptionalViews;
   #waiters = /* @__PURE__ */ new Set();
   #connection;
   #tokens;
@@ -1834,16 +1832,11 @@ var Reconciler = class {
     } catch (error) {
       refusal = error instanceof RefusedError ? error : new RefusedError(String(error), { cause: error, code: "InvalidRequest" });
     }
-    const hasRemoval = () => this.#removalsAccepted !== removalsBefore || this.#has("remove");
-    const makeRoom = refusal && step.isAtViewLimit?.(refusal) && this.closeOptionalViews;
-    if (makeRoom && !hasRemoval()) {
-      await makeRoom();
-    }
     if (session.ended.aborted) {
       return;
     }
     this.run(() => {
-      const mayLackRoom = refusal && (step.kind === "add" || makeRoom) && hasRemoval();
+      const mayLackRoom = refusal && step.kind === "add" && (this.#removalsAccepted !== removalsBefore || this.#has("remove"));
       this.#removalsAccepted += Number(step.kind === "remove" && !refusal);
       this.#inFlight.delete(subscription);
       if (mayLackRoom) {
@@ -2803,6 +2796,8 @@ var Topics = class {
 
 // src/subscriptions/view-router.ts
 var ViewRouter = class {
+  /** Closes the views that the elements can do without, and resolves when the server has. Returns undefined if there are none. */
+  makeRoom;
   #handlers = /* @__PURE__ */ new Map();
   #nextId = 0;
   /** Returns the id. Its prefix sets it apart from the ids of views that the application opens on the same connection. */
@@ -3188,6 +3183,7 @@ var ViewSubscription = class {
   #parts = [];
   #idsToUnwatch = /* @__PURE__ */ new Set();
   #intervalTimer;
+  #awaitsRoom = false;
   constructor(reconciler, router, observer) {
     this.#reconciler = reconciler;
     this.#router = router;
@@ -3240,21 +3236,19 @@ var ViewSubscription = class {
       return { kind: "remove", run: (session) => this.#unwatch(session, id), rejected: (error) => this.#unwatchRetry.revoked(error) };
     }
     const [part] = this.#outdatedParts.sort((one, other) => growthOf(one) - growthOf(other));
-    if (!part?.desired || part.server?.awaited || !this.#watchRetry.isDue || this.#intervalTimer !== void 0) {
+    if (!part?.desired || part.server?.awaited || !this.#watchRetry.isDue || this.#intervalTimer !== void 0 || this.#awaitsRoom) {
       return void 0;
     }
     const query = part.desired;
     return {
       kind: part.server?.accepted ? "change" : "add",
       run: (session) => this.#watch(session, part, query),
-      isAtViewLimit: (error) => error.code === "LimitExceeded" && isWithinFixedLimits(query) && isSame(query, part.desired),
-      rejected: (error) => {
-        if (isSame(query, part.desired)) {
-          this.#parts.filter((each) => !each.server?.accepted).forEach((each) => this.#clearContent(each));
-          this.#watchRetry.rejected(error);
-        }
-      }
+      rejected: (error) => isSame(query, part.desired) && this.#rejected(query, error)
     };
+  }
+  /** Another view may be waiting for the room that an optional one takes. */
+  mustOutlastAdditions() {
+    return !this.#unwatchRetry.isOptional;
   }
   publish() {
     if (this.#outdatedParts.length === 0) {
@@ -3289,6 +3283,17 @@ var ViewSubscription = class {
         server.firstFrameTimer = setTimeout(() => this.#fail(part, firstFrameTimeout()), FIRST_FRAME_TIMEOUT_MS);
       }
     }
+  }
+  /** A query that exceeds a limit of the connection is repeated without an error if optional views can give way. */
+  #rejected(query, error) {
+    const room = error.code === "LimitExceeded" && isWithinFixedLimits(query) && this.#router.makeRoom?.();
+    if (room) {
+      this.#awaitsRoom = true;
+      void room.then(() => this.#reconciler.run(() => this.#awaitsRoom = false));
+      return;
+    }
+    this.#parts.filter((each) => !each.server?.accepted).forEach((each) => this.#clearContent(each));
+    this.#watchRetry.rejected(error);
   }
   async #unwatch(session, id) {
     await session.invoke("UnwatchPresenceView", id).catch((error) => RefusedError.rethrowUnless(error, RefusedError.isMissingMethod));

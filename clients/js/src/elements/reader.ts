@@ -210,7 +210,9 @@ export class Reader {
     const { store } = this.#connection;
     wanted.isOptional ??= this.#isOptional;
     const view = store.views.get(wanted) as TView | undefined;
-    return [this.#request(wanted, () => store.addView(wanted)), view];
+    const request = this.#request(wanted, () => store.addView(wanted));
+    request.givesWay = this.#isOptional;
+    return [request, view];
   }
 
   #request(identity: object, add: () => () => void, version?: string): SharedRequest {

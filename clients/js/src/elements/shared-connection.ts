@@ -4,7 +4,7 @@ import type { PresenceClient } from "../presence-client.js";
 import { PresenceStore } from "../store/presence-store.js";
 import { OwnUserId } from "./own-user-id.js";
 
-const LEAVE_TIMEOUT_MS = 5000;
+const REMOVAL_TIMEOUT_MS = 5000;
 
 /** A request in the store, which all elements that need it share. It outlives an element that a swap replaces. */
 export interface SharedRequest {
@@ -16,6 +16,9 @@ export interface SharedRequest {
 
   /** See `Reader.keep`. */
   kept?: object;
+
+  /** Whether it is removed when the connection reaches a limit, even if its element has left the page. */
+  givesWay?: boolean;
 }
 
 export interface Observer {
@@ -38,6 +41,9 @@ export class SharedConnection {
   readonly #requests = new Map<string, SharedRequest>();
   #ownUserId: OwnUserId | undefined;
 
+  // Set while the server has not confirmed the removal of a request that gives way.
+  #room: Promise<void> | undefined;
+
   constructor(client: PresenceClient, observer: Observer) {
     this.client = client;
     this.observer = observer;
@@ -50,12 +56,7 @@ export class SharedConnection {
 
       observer.changed();
     });
-    client.reconciler.closeOptionalViews = async () => {
-      this.hasReachedLimit = this.overflowing.size > 0;
-      observer.changed();
-      await undefined; // The elements drop their requests in a microtask.
-      await undefined; // The store applies that in the next one.
-    };
+    client.viewRouter.makeRoom = () => this.#makeRoom();
   }
 
   /** Not the client's status, which stays `connected` in the back/forward cache. */
@@ -93,6 +94,9 @@ export class SharedConnection {
       if (!ids.has(id)) {
         this.#requests.delete(id);
         request.remove();
+        if (request.givesWay) {
+          this.#room ??= this.#untilRemoved().finally(() => (this.#room = undefined));
+        }
       }
     }
   }
@@ -107,16 +111,31 @@ export class SharedConnection {
   }
 
   /** Resolves when the server has confirmed the leaves, or has taken too long. */
-  async leaveAll(): Promise<void> {
-    const { reconciler } = this.client;
+  leaveAll(): Promise<void> {
     this.keepOnly(new Set());
-    await undefined; // The store applies that in a microtask.
-    const hasLeft = () => reconciler.isIdle && ![...reconciler.subscriptions].some(each => each.nextStep()?.kind === "remove");
-    await reconciler.until(() => !this.isOpen || hasLeft(), LEAVE_TIMEOUT_MS);
+    return this.#untilRemoved();
   }
 
   /** Leaves first, or the user would stay listed for the leave grace. */
   close(): void {
     void this.leaveAll().then(this.#closeStore);
+  }
+
+  #makeRoom(): Promise<void> | undefined {
+    const required = [...this.#requests].flatMap(([id, { givesWay }]) => (givesWay ? [] : id));
+    if (required.length < this.#requests.size) {
+      this.hasReachedLimit = true;
+      this.keepOnly(new Set(required));
+      this.observer.changed();
+    }
+
+    return this.#room;
+  }
+
+  async #untilRemoved(): Promise<void> {
+    const { reconciler } = this.client;
+    await undefined; // The store applies removals in a microtask.
+    const isConfirmed = () => reconciler.isIdle && ![...reconciler.subscriptions].some(each => each.nextStep()?.kind === "remove");
+    await reconciler.until(() => !this.isOpen || isConfirmed(), REMOVAL_TIMEOUT_MS);
   }
 }

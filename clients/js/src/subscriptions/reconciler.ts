@@ -16,9 +16,6 @@ export interface Step {
   /** Makes the calls, and records their effect in the confirmed state. */
   run(session: Session): Promise<void>;
   rejected(error: RefusedError): void;
-
-  /** Whether the rejected step could succeed if the connection had fewer views. */
-  isAtViewLimit?(error: RefusedError): boolean;
 }
 
 /** State that the client maintains on the server, such as a topic or the friends list. */
@@ -60,9 +57,6 @@ export class Reconciler implements RetryContext {
 
   /** The old connection of a move, while restoring and flushing. */
   previousSession: Session | undefined;
-
-  /** Closes the views that the elements can do without, and resolves when their removals are due. */
-  closeOptionalViews: (() => Promise<void>) | undefined;
   readonly #waiters = new Set<() => void>();
   readonly #connection: Connection;
   readonly #tokens: TokenRenewal;
@@ -212,19 +206,13 @@ export class Reconciler implements RetryContext {
       refusal = error instanceof RefusedError ? error : new RefusedError(String(error), { cause: error, code: "InvalidRequest" });
     }
 
-    // A removal that is pending, or was accepted meanwhile, may make room. The step is then repeated instead of reported as failed.
-    const hasRemoval = (): boolean => this.#removalsAccepted !== removalsBefore || this.#has("remove");
-    const makeRoom = refusal && step.isAtViewLimit?.(refusal) && this.closeOptionalViews;
-    if (makeRoom && !hasRemoval()) {
-      await makeRoom();
-    }
-
     if (session.ended.aborted) {
       return;
     }
 
     this.run(() => {
-      const mayLackRoom = refusal && (step.kind === "add" || makeRoom) && hasRemoval();
+      // A removal that is pending, or was accepted meanwhile, may make room. The addition is then repeated instead of reported as failed.
+      const mayLackRoom = refusal && step.kind === "add" && (this.#removalsAccepted !== removalsBefore || this.#has("remove"));
       this.#removalsAccepted += Number(step.kind === "remove" && !refusal);
       this.#inFlight.delete(subscription);
       if (mayLackRoom) {

@@ -9,6 +9,8 @@ export interface ViewHandler {
 
 /** Assigns the ids of a client's views, and routes the server's events to them. Ids are never reused, so late events are ignored. */
 export class ViewRouter {
+  /** Closes the views that the elements can do without, and resolves when the server has. Returns undefined if there are none. */
+  makeRoom: (() => Promise<void> | undefined) | undefined;
   readonly #handlers = new Map<string, ViewHandler>();
   #nextId = 0;
 

@@ -54,6 +54,7 @@ export class ViewSubscription implements Subscription {
   readonly #parts: Part[] = [];
   readonly #idsToUnwatch = new Set<string>();
   #intervalTimer: ReturnType<typeof setTimeout> | undefined;
+  #awaitsRoom = false;
 
   constructor(reconciler: Reconciler, router: ViewRouter, observer: ViewObserver) {
     this.#reconciler = reconciler;
@@ -118,7 +119,7 @@ export class ViewSubscription implements Subscription {
 
     // Parts that shrink go first, so that replacing a long list never exceeds the connection's limit.
     const [part] = this.#outdatedParts.sort((one, other) => growthOf(one) - growthOf(other));
-    if (!part?.desired || part.server?.awaited || !this.#watchRetry.isDue || this.#intervalTimer !== undefined) {
+    if (!part?.desired || part.server?.awaited || !this.#watchRetry.isDue || this.#intervalTimer !== undefined || this.#awaitsRoom) {
       return undefined;
     }
 
@@ -126,15 +127,13 @@ export class ViewSubscription implements Subscription {
     return {
       kind: part.server?.accepted ? "change" : "add",
       run: session => this.#watch(session, part, query),
-      isAtViewLimit: error => error.code === "LimitExceeded" && isWithinFixedLimits(query) && isSame(query, part.desired),
-      rejected: error => {
-        if (isSame(query, part.desired)) {
-          // Content from an earlier connection would never be updated.
-          this.#parts.filter(each => !each.server?.accepted).forEach(each => this.#clearContent(each));
-          this.#watchRetry.rejected(error);
-        }
-      },
+      rejected: error => isSame(query, part.desired) && this.#rejected(query, error),
     };
+  }
+
+  /** Another view may be waiting for the room that an optional one takes. */
+  mustOutlastAdditions(): boolean {
+    return !this.#unwatchRetry.isOptional;
   }
 
   publish(): void {
@@ -175,6 +174,20 @@ export class ViewSubscription implements Subscription {
         server.firstFrameTimer = setTimeout(() => this.#fail(part, firstFrameTimeout()), FIRST_FRAME_TIMEOUT_MS);
       }
     }
+  }
+
+  /** A query that exceeds a limit of the connection is repeated without an error if optional views can give way. */
+  #rejected(query: ViewQuery, error: RefusedError): void {
+    const room = error.code === "LimitExceeded" && isWithinFixedLimits(query) && this.#router.makeRoom?.();
+    if (room) {
+      this.#awaitsRoom = true;
+      void room.then(() => this.#reconciler.run(() => (this.#awaitsRoom = false)));
+      return;
+    }
+
+    // Content from an earlier connection would never be updated.
+    this.#parts.filter(each => !each.server?.accepted).forEach(each => this.#clearContent(each));
+    this.#watchRetry.rejected(error);
   }
 
   async #unwatch(session: Session, id: string): Promise<void> {
