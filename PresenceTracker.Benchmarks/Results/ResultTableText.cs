@@ -36,8 +36,8 @@ internal static class ResultTableText
     }
 
     private static string Text(ScenarioLine line, double value) =>
-        line.Unit == "" && double.IsInteger(value)
-            ? value.ToString("n0", CultureInfo.InvariantCulture)
+        line.Unit is "" or " events" && double.IsInteger(value)
+            ? value.ToString("n0", CultureInfo.InvariantCulture) + line.Unit
             : LineText.Number(value) + line.Unit;
 
     private static string Table(string[] header, IEnumerable<string[]> rows) =>
