@@ -16,7 +16,6 @@ internal sealed class LeaseHandoverSimulation
     private readonly LeaseHandoverChecker _checker = new();
     private readonly SimulatedCluster _cluster;
     private readonly LeaseBackends _backends;
-    private readonly List<string> _olderNodes = [];
 
     private LeaseHandoverSimulation(ulong seed, bool isTraced, TextWriter? trace)
     {
@@ -31,10 +30,6 @@ internal sealed class LeaseHandoverSimulation
         };
         _cluster = new SimulatedCluster(options, [new DiffChecker(), new GhostChecker(), _checker], isTraced, trace);
         _cluster.Workload.Stop();
-        _cluster.Network.ExtraDelay = (_, to, envelope) =>
-            envelope is LeaseEnvelope { Message: HandoverMessage } && _olderNodes.Contains(SimulatedCluster.AddressOf(to))
-                ? throw Failure($"{envelope.From} sends a handover message to the previous release")
-                : TimeSpan.Zero;
         _backends = new LeaseBackends(_cluster, _checker.Leases, _prng.Fork());
     }
 
@@ -46,8 +41,6 @@ internal sealed class LeaseHandoverSimulation
         SilentReceiver,
         LaggingReader,
         ShardCrashes,
-        OlderPeer,
-        OnlyOlderPeers,
         AllStop,
     }
 
@@ -108,13 +101,6 @@ internal sealed class LeaseHandoverSimulation
                 _checker.IgnoreReadsOf(stopping);
                 Soon(() => stopping.Shards[0].TryCrash(_prng));
                 break;
-            case HandoverKind.OlderPeer:
-                _olderNodes.Add(receiver.Address);
-                break;
-            case HandoverKind.OnlyOlderPeers:
-                _olderNodes.AddRange(peers.Select(peer => peer.Address));
-                _checker.MayLoseLeasesOf(stopping);
-                break;
             case HandoverKind.AllStop:
                 _checker.MayLoseLeasesOf(stopping);
                 peers.ForEach(_checker.MayLoseLeasesOf);
@@ -166,25 +152,20 @@ internal sealed class LeaseHandoverSimulation
     private void HandOver(SimulatedNode node, Action then)
     {
         var (began, waiting) = (_cluster.Events.Now, node.Shards.Count);
-        var limit = _kind is HandoverKind.AllStop or HandoverKind.RollingRestart or HandoverKind.OnlyOlderPeers ? 1.5 : 6;
+        var limit = _kind is HandoverKind.AllStop or HandoverKind.RollingRestart ? 1.5 : 6;
         foreach (var shard in node.Shards)
-            node.Tell(shard.Name, new LeaseHandoverRequested(() => node.Directory.Nodes.Select(WithRelease), OnCompleted));
+            node.Tell(shard.Name, new LeaseHandoverRequested(() => node.Directory.Nodes, OnCompleted));
 
         void OnCompleted(int remaining)
         {
             if (_cluster.Events.Now - began > Seconds(limit))
                 throw Failure($"the handover of {node} took {_cluster.Events.Now - began}");
-            if (remaining > 0 && _kind is HandoverKind.RollingRestart or HandoverKind.OlderPeer or HandoverKind.ReceiverStops)
+            if (remaining > 0 && _kind is HandoverKind.RollingRestart or HandoverKind.ReceiverStops)
                 throw Failure($"{node} counts {remaining} leases as lost");
             if (--waiting == 0)
                 node.Call(then);
         }
     }
-
-    private (NodeRecord, MemberState) WithRelease((NodeRecord Record, MemberState State) node) =>
-        _olderNodes.Contains(node.Record.Node.Address)
-            ? (node.Record with { Release = HandoverMessage.FirstRelease - 1 }, node.State)
-            : node;
 
     private void RunUntil(Func<bool> condition, string description) =>
         _cluster.Events.RunUntil(

@@ -6,9 +6,6 @@ namespace PresenceTracker.Protocol.Handovers;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record HandoverMessage : LeaseMessage
 {
-    /// <summary>The first <see cref="Membership.ReleaseNumber"/> that reads these messages.</summary>
-    internal const uint FirstRelease = 11;
-
     private HandoverMessage(int shard) => Shard = shard;
 
     public int Shard { get; }

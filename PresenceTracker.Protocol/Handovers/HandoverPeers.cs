@@ -11,21 +11,17 @@ internal sealed class HandoverPeers(Func<IEnumerable<(NodeRecord Record, MemberS
     /// <summary>The nodes that can take leases, best first. A rolling restart stops the newest node last, if at all.</summary>
     public IEnumerable<NodeId> Receivers =>
         from node in nodes()
-        where node.State != MemberState.Down && Supports(node.Record) && !node.Record.HasWithdrawn && !_stopping.Contains(node.Record.Node)
+        where node.State != MemberState.Down && !node.Record.HasWithdrawn && !_stopping.Contains(node.Record.Node)
         orderby node.State == MemberState.Up descending, node.Record.Node.Incarnation descending
         select node.Record.Node;
 
     /// <summary>The nodes whose readers must see no gap.</summary>
     public IEnumerable<NodeRecord> Up => nodes().Where(node => node.State == MemberState.Up).Select(node => node.Record);
 
-    public static bool Supports(NodeRecord node) => node.Release >= HandoverMessage.FirstRelease;
-
     public static void Send(NodeId to, HandoverMessage message, IPartContext context) =>
         context.Tell(Part.Leases, new SendHandoverMessage(to, message));
 
-    /// <returns>Null if the node is down or removed.</returns>
-    public NodeRecord? FindLive(NodeId node) =>
-        nodes().FirstOrDefault(known => known.State != MemberState.Down && known.Record.Node == node).Record;
+    public bool IsLive(NodeId node) => nodes().Any(known => known.State != MemberState.Down && known.Record.Node == node);
 
     public void MarkStopping(NodeId node) => _stopping.Add(node);
 }

@@ -93,7 +93,7 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
     {
         if (_inFlight is var (silent, sentAt, _))
         {
-            if (now - sentAt < AnswerWait && peers.FindLive(silent) is not null)
+            if (now - sentAt < AnswerWait && peers.IsLive(silent))
                 return;
 
             _silent.Remove(silent);

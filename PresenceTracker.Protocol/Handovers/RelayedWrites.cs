@@ -122,11 +122,7 @@ internal sealed class RelayedWrites(HandoverPeers peers, LeaseOffers offers)
         var term = own?.Term ?? offer?.Term;
         var receiver = offer?.Term == term ? offer?.Receiver : null;
         var successor = newest?.Term > term ? newest!.Node : receiver;
-
-        // The previous release would ignore the condition of an update.
-        return successor is not null && peers.FindLive(successor) is { } live && (call.ExpectedRef is null || HandoverPeers.Supports(live))
-            ? successor
-            : null;
+        return successor is not null && peers.IsLive(successor) ? successor : null;
     }
 }
 

@@ -1,4 +1,3 @@
-using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Replication;
 
@@ -9,9 +8,6 @@ internal sealed class ReplicationWaits(HandoverPeers peers)
 {
     // A stalled peer stays up for 30 s, which is longer than a shutdown may take.
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(3);
-
-    // A peer of the previous release cannot report its progress. This covers a lost push.
-    private static readonly TimeSpan OlderPeerWait = TimeSpan.FromSeconds(1);
 
     private readonly List<ReplicationWait> _waits = [];
     private readonly LookupTable<(NodeId Peer, ReplicaId Replica), ulong> _contexts = new();
@@ -34,7 +30,7 @@ internal sealed class ReplicationWaits(HandoverPeers peers)
         _waits.RemoveAll(over.Contains);
         foreach (var latest in Enumerable.Reverse(_waits).DistinctBy(wait => wait.Replica))
         {
-            foreach (var peer in up.Where(peer => HandoverPeers.Supports(peer) && !HasApplied(peer.Node, latest)))
+            foreach (var peer in up.Where(peer => !HasApplied(peer.Node, latest)))
                 HandoverPeers.Send(peer.Node, new HandoverMessage.ProgressRequest(latest.Replica), context);
         }
 
@@ -43,10 +39,7 @@ internal sealed class ReplicationWaits(HandoverPeers peers)
         bool IsOver(ReplicationWait wait) =>
             now - wait.Since >= WaitMax
             || (wait.Replica != set.Self && !up.Exists(peer => peer.ReplicaOf(set.Self.Shard) == wait.Replica))
-            || (set.PositionOf(wait.Replica)?.Context >= wait.Context && up.TrueForAll(peer => IsConfirmedBy(peer, wait)));
-
-        bool IsConfirmedBy(NodeRecord peer, ReplicationWait wait) =>
-            HandoverPeers.Supports(peer) ? HasApplied(peer.Node, wait) : wait.Leases.Count == 0 || now - wait.Since >= OlderPeerWait;
+            || (set.PositionOf(wait.Replica)?.Context >= wait.Context && up.TrueForAll(peer => HasApplied(peer.Node, wait)));
     }
 
     private bool HasApplied(NodeId peer, ReplicationWait wait) =>

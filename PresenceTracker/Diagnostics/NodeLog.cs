@@ -300,7 +300,7 @@ internal static partial class NodeLog
     [LoggerMessage(
         1085,
         LogLevel.Warning,
-        "Failed to hand over {Count} leases, because no staying node of release 0.11 or later accepted them in time. "
+        "Failed to hand over {Count} leases, because no staying node accepted them in time. "
             + "Their users are offline until their next renewal."
     )]
     public static partial void LeaseHandoverFailed(this ILogger log, int count);

@@ -3984,7 +3984,7 @@ var ScrollingList = class extends Unproxied {
 };
 
 // <stdin>
-var VERSION = "0.11.0";
+var VERSION = "0.12.0";
 export {
   ConnectionLostError,
   CountsView,
