@@ -85,7 +85,8 @@ internal static class OpenApiDescription
         foreach (var parameter in operation.Parameters?.OfType<OpenApiParameter>() ?? [])
         {
             parameter.Required |=
-                (operation.OperationId, parameter.Name) is ("Ban" or "Unban" or "InspectPresenceUser", "key" or "seconds");
+                (operation.OperationId, parameter.Name)
+                    is ("Ban" or "Unban" or "InspectPresenceUser" or "ForgetPresenceLastSeen", "key" or "seconds");
             parameter.Schema = parameter.Name switch
             {
                 "offset" or "limit" or "seconds" => new OpenApiSchema { Type = JsonSchemaType.Integer },
