@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
@@ -31,6 +32,25 @@ internal static class EventFrames
 
     /// <summary>The last event of a stream that the server ends for a reason.</summary>
     public static byte[] Closed(Refusal reason) => [.. "event: closed\ndata: "u8, .. PresencePayload.Notice(reason).Utf8, .. "\n\n"u8];
+
+    /// <summary>
+    /// Escapes the three line breaks that JSON allows in a string, because readers such as Python's <c>iter_lines</c> split there. They
+    /// cannot occur outside a string, so this works on any piece of an event that has whole characters.
+    /// </summary>
+    public static ReadOnlyMemory<byte> EscapeLineBreaks(ReadOnlyMemory<byte> piece)
+    {
+        var utf8 = piece.Span;
+        if (utf8.IndexOf("\u0085"u8) < 0 && utf8.IndexOf("\u2028"u8) < 0 && utf8.IndexOf("\u2029"u8) < 0)
+            return piece;
+
+        return Encoding.UTF8.GetBytes(
+            Encoding
+                .UTF8.GetString(utf8)
+                .Replace("\u0085", @"\u0085", StringComparison.Ordinal)
+                .Replace("\u2028", @"\u2028", StringComparison.Ordinal)
+                .Replace("\u2029", @"\u2029", StringComparison.Ordinal)
+        );
+    }
 
     private static byte[] Encode(FeedMessage message, FeedFormat format) =>
         [.. message.PayloadWith((MetaExtras)(format - FeedFormat.EventStream)).Utf8, .. "\n\n"u8];

@@ -55,7 +55,7 @@ internal sealed class EventStreamRetry(Refusal refusal) : IResult
         EventStream.Begin(httpContext);
         refusal.EndKeepAliveIfFull(httpContext.Response);
         var retry = Random.Shared.Next(RetryMillisecondsMin, RetryMillisecondsMax);
-        var reason = refusal.Message.ReplaceLineEndings(" ");
+        var reason = LogText.Escape(refusal.Message.ReplaceLineEndings(" "));
         return httpContext.Response.WriteAsync($": {refusal.Code}: {reason}\nretry: {retry}\n\n", httpContext.RequestAborted);
     }
 }

@@ -79,10 +79,9 @@ internal sealed class EventStreamWriter(HttpContext context, Outbox outbox, Time
                 Encoding.UTF8.GetBytes(head, context.Response.BodyWriter);
             foreach (var chunk in chunks)
             {
-                for (var offset = 0; offset < chunk.Length; offset += WriteBytesMax)
+                for (var rest = chunk; !rest.IsEmpty; )
                 {
-                    var part = chunk.Slice(offset, Math.Min(chunk.Length - offset, WriteBytesMax));
-                    var write = context.Response.BodyWriter.WriteAsync(part, cancellationToken);
+                    var write = context.Response.BodyWriter.WriteAsync(EventFrames.EscapeLineBreaks(TakePart(ref rest)), cancellationToken);
                     if (write.IsCompletedSuccessfully)
                         ResponseBody.ThrowIfDisconnected(write.Result);
                     else
@@ -105,5 +104,16 @@ internal sealed class EventStreamWriter(HttpContext context, Outbox outbox, Time
         {
             _writeLock.Release();
         }
+    }
+
+    /// <summary>Takes the bytes for one write, and the remaining bytes of its last character.</summary>
+    private static ReadOnlyMemory<byte> TakePart(ref ReadOnlyMemory<byte> rest)
+    {
+        var length = Math.Min(rest.Length, WriteBytesMax);
+        while (length < rest.Length && rest.Span[length] is >= 0x80 and < 0xC0) // A continuation byte of UTF-8.
+            length++;
+        var part = rest[..length];
+        rest = rest[length..];
+        return part;
     }
 }
