@@ -5,7 +5,7 @@ using PresenceTracker.SignalR.Access;
 namespace PresenceTracker.Host.Tokens;
 
 /// <summary>Gives a backend with the API key the same access as without user tokens, and a user what the token allows.</summary>
-internal sealed class HostAuthorizer(TokenSettings settings) : ClaimsPresenceAuthorizer(settings.DefaultTopics)
+internal sealed class HostAuthorizer(TokenSettings settings, ProfileWriter profiles) : ClaimsPresenceAuthorizer(settings.DefaultTopics)
 {
     private const string ApiKeyAuthentication = "ApiKey";
 
@@ -48,5 +48,5 @@ internal sealed class HostAuthorizer(TokenSettings settings) : ClaimsPresenceAut
     ) =>
         IsBackend(caller.User)
             ? new(meta)
-            : base.StampMetaAsync(caller, topic, key, settings.Profile.Fields.Apply(caller.User, meta), cancellationToken);
+            : base.StampMetaAsync(caller, topic, key, profiles.Apply(settings.Profile.Fields, caller.User, meta), cancellationToken);
 }

@@ -17,6 +17,7 @@ internal sealed class AccessPolicy(
     Tracker tracker,
     IPresenceAuthorizer authorizer,
     IOptions<PresenceHubOptions> options,
+    ProfileWriter profiles,
     IAuthenticationSchemeProvider? schemes = null
 )
 {
@@ -31,7 +32,8 @@ internal sealed class AccessPolicy(
     public bool TrustsTopics { get; private init; }
 
     /// <summary>The policy for sending and listening, which always asks an authorizer that the application has registered.</summary>
-    public AccessPolicy ForMessages => TrustsTopics && HasAuthorizer ? field ??= new(tracker, authorizer, options, schemes) : this;
+    public AccessPolicy ForMessages =>
+        TrustsTopics && HasAuthorizer ? field ??= new(tracker, authorizer, options, profiles, schemes) : this;
 
     public bool HasAuthorizer => authorizer is not UserIdAuthorizer;
 
@@ -39,7 +41,7 @@ internal sealed class AccessPolicy(
     public bool StampsMessages { get; } = ApplicationAuthorizer.StampsMessages(authorizer);
 
     /// <summary>The policy for Blazor pages that choose their own topics and keys.</summary>
-    public AccessPolicy WithTrustedTopics() => new(tracker, authorizer, options) { TrustsTopics = true };
+    public AccessPolicy WithTrustedTopics() => new(tracker, authorizer, options, profiles) { TrustsTopics = true };
 
     /// <inheritdoc cref="ApplicationAuthorizer.DecidesListingAsync"/>
     public ValueTask<bool> DecidesListingAsync() => ApplicationAuthorizer.DecidesListingAsync(authorizer);
@@ -144,13 +146,15 @@ internal sealed class AccessPolicy(
         var access = await WaitAsync(authorizer.MayShowAsync(caller, topic, key, meta, token), token).ConfigureAwait(false)
             ?? throw NullResult(nameof(authorizer.MayShowAsync), "a PresenceAccess");
         access.Refusal?.Throw();
-        return await StampAsync(caller, topic, key, options.Value.Profile.Apply(caller.User, meta), token).ConfigureAwait(false);
+        return await StampAsync(caller, topic, key, AddProfile(caller, meta), token).ConfigureAwait(false);
     }
 
     /// <summary>Adds the trusted fields to a backend's meta, without <c>MayShowAsync</c>. Only its own key gets its name.</summary>
     /// <exception cref="PresenceRefusedException">The authorizer rejects the meta, or it does not have the required type.</exception>
     public ValueTask<Meta> StampMetaAsync(PresenceCaller caller, string topic, string key, Meta meta, CancellationToken token) =>
-        StampAsync(caller, topic, key, key == caller.UserId ? options.Value.Profile.Apply(caller.User, meta) : meta, token);
+        StampAsync(caller, topic, key, key == caller.UserId ? AddProfile(caller, meta) : meta, token);
+
+    public Meta AddProfile(PresenceCaller caller, Meta meta) => profiles.Apply(options.Value.Profile, caller.User, meta);
 
     private async ValueTask<Meta> StampAsync(PresenceCaller caller, string topic, string key, Meta meta, CancellationToken token)
     {

@@ -169,7 +169,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
     {
         try
         {
-            return session.Registry.Options.Profile.Apply(caller.User, spec.Meta);
+            return session.Policy.AddProfile(caller, spec.Meta);
         }
         catch (Exception failure) when (failure is not PresenceException)
         {

@@ -116,6 +116,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     {
         PresenceHubOptionsSetup.AddTo(services);
         services.TryAddSingleton<SignOuts>();
+        services.TryAddSingleton<ProfileWriter>();
         services.AddHostedService<UserInspector.Starter>().TryAddSingleton<UserInspector>();
         services.TryAddSingleton<IPresenceAuthorizer, UserIdAuthorizer>();
         CallbackLifetimes.AddTo(services);

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Access;
+using PresenceTracker.SignalR.Configuration;
 using PresenceTracker.SignalR.Enrichment;
 using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Feeds;
@@ -38,7 +39,8 @@ internal sealed class FakeConnections : IDisposable
 
     public ConnectionPresences Open(IPresenceClient client, IPresenceAuthorizer? authorizer = null)
     {
-        var policy = new AccessPolicy(_tracker, authorizer ?? new OpenAuthorizer(), Defaults);
+        var profiles = new ProfileWriter(_tracker, NullLogger<ProfileFields>.Instance);
+        var policy = new AccessPolicy(_tracker, authorizer ?? new OpenAuthorizer(), Defaults, profiles);
         var presences = new ConnectionPresences(Sessions, Feeds, policy, client);
         presences.Session.Start();
         return presences;
