@@ -41,13 +41,19 @@ internal static class ApiFilters
         return await next(call).ConfigureAwait(false);
     }
 
+    /// <summary>For writes that a starting node serves or delays. The wait for peers has no timeout.</summary>
+    public static ValueTask<object?> RejectWhileWaitingForPeers(EndpointFilterInvocationContext call, EndpointFilterDelegate next) =>
+        new ApiRequest(call.HttpContext).WaitingForPeers is { } waiting ? new(waiting.ToProblem(call.HttpContext.Response)) : next(call);
+
     /// <summary>
     /// Allows a read only while this node is in sync with the others. Before that, or after the node has stopped, a response would look
     /// complete, and a client that trusted it would report false leaves or stop reporting changes. A draining node still responds. After
     /// the drain, callers should go to another node.
     /// </summary>
     public static ValueTask<object?> RequireReady(EndpointFilterInvocationContext call, EndpointFilterDelegate next) =>
-        new ApiRequest(call.HttpContext) is { Gate.IsClosed: false, Tracker.IsInSync: true }
-            ? next(call)
-            : new(Refusal.NotReady.ToProblem(call.HttpContext.Response));
+        new ApiRequest(call.HttpContext) switch
+        {
+            { Gate.IsClosed: false, Tracker.IsInSync: true } => next(call),
+            var request => new((request.WaitingForPeers ?? Refusal.NotReady).ToProblem(call.HttpContext.Response)),
+        };
 }

@@ -39,6 +39,10 @@ internal sealed class ApiRequest(HttpContext context)
 
     public bool HasApiKey => ApiKey.IsInHeader(context.Request, Options);
 
+    /// <summary>The error that names what the node waits for. Null unless it waits for peers.</summary>
+    public Refusal? WaitingForPeers =>
+        Tracker is { IsWaitingForPeers: true, WhyNotReady: { } reason } ? Refusal.NotReady with { Message = reason } : null;
+
     /// <summary>Whether the caller has the API key. In an application without any access control, every caller is a backend.</summary>
     private bool IsBackend => HasApiKey || (Options.ApiKey is null && !Policy.HasAuthorizer && Sessions.Options.AllowAnonymous);
 
@@ -69,7 +73,7 @@ internal sealed class ApiRequest(HttpContext context)
     /// <summary>Waits until the bans are loaded from the store. A node without a store does not wait (<c>mayActFirst</c>).</summary>
     /// <exception cref="PresenceRefusedException">The node cannot load the bans.</exception>
     public async ValueTask WaitForBansAsync() =>
-        (await Bans.WaitUntilLoadedAsync(Tracker, mayActFirst: true, Aborted).ConfigureAwait(false))?.Throw();
+        (WaitingForPeers ?? await Bans.WaitUntilLoadedAsync(Tracker, mayActFirst: true, Aborted).ConfigureAwait(false))?.Throw();
 
     /// <summary>The keys (users) that appear offline to the caller. Nothing is hidden with the API key, or on the admin page.</summary>
     /// <exception cref="PresenceRefusedException">The authorizer rejected the caller, failed, timed out or hid too many keys.</exception>

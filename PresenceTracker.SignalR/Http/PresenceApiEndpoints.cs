@@ -34,7 +34,10 @@ public static class PresenceApiEndpoints
         // A group of its own, because the application can add routes to the one that is returned.
         var api = group.MapGroup("").WithMetadata(PathNamesPolicy.Metadata);
         MapClientRoutes(api);
-        var withKey = api.MapGroup("").AddEndpointFilter(ApiFilters.RequireApiKey).AddEndpointFilter(ApiFilters.CheckCallerAsync);
+        var withKey = api.MapGroup("")
+            .AddEndpointFilter(ApiFilters.RequireApiKey)
+            .AddEndpointFilter(ApiFilters.RejectWhileWaitingForPeers)
+            .AddEndpointFilter(ApiFilters.CheckCallerAsync);
         MapBackendRoutes(withKey.ProducesProblem(StatusCodes.Status401Unauthorized));
         return group;
     }
@@ -97,6 +100,7 @@ public static class PresenceApiEndpoints
             .Produces<string>(StatusCodes.Status200OK, EventStream.ContentType)
             .ProducesProblem(StatusCodes.Status401Unauthorized);
         api.MapPost("topics/{topic}/messages", MessageEndpoints.PublishAsync)
+            .AddEndpointFilter(ApiFilters.RejectWhileWaitingForPeers)
             .WithName("PublishMessage")
             .WithMetadata(OverridableRoutes.Metadata)
             .WithSummary("Sends a message to the topic's listeners on every node. The body is any JSON value.")

@@ -64,7 +64,7 @@ internal static class TopicEndpoints
     {
         var (name, extras) = (NameOf(topic, request.Tracker), ExtrasOf(nodes, since));
         var withMessages = QueryParameters.IsSet(messages, "messages");
-        if (await request.Gate.AdmitAsync(request.Aborted).ConfigureAwait(false) is { } rejected)
+        if ((request.WaitingForPeers ?? await request.Gate.AdmitAsync(request.Aborted).ConfigureAwait(false)) is { } rejected)
         {
             return new EventStreamRetry(rejected);
         }

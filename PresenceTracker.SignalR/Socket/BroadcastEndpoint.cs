@@ -34,6 +34,7 @@ internal static class BroadcastEndpoint
         {
             CheckOrigin(context);
             user = await AuthenticateAsync(context).ConfigureAwait(false);
+            request.WaitingForPeers?.Throw();
             var limiter = user.Credentials.IsBackend ? null : request.Sessions.Senders.LimiterOf(user.Caller, context);
             foreach (var broadcast in read(await MessageEndpoints.UploadAsync(context, limit, limiter).ConfigureAwait(false)))
             {

@@ -1,3 +1,5 @@
+using System.Net.Http.Json;
+
 namespace PresenceTracker.Tests.Host.Api;
 
 /// <summary>How a node responds before it has synchronized with its seed. The seed is suspended until each test resumes it.</summary>
@@ -36,6 +38,50 @@ public sealed class NotReadyTests : WebServerTest
 
         Assert.Contains("alice", await state);
         Assert.Contains("alice", await _joiner.GetAsync(HostNode.PathOf(Room, "presences")));
+    }
+
+    [Fact]
+    public async Task Leases_are_served_at_once_and_a_message_waits_until_the_node_is_ready()
+    {
+        var message = _joiner.Http.PostAsync(HostNode.PathOf(Room, "messages"), new StringContent("{}"));
+        await _joiner.PutAsync(Room, "bob");
+        using var untracked = await _joiner.Http.DeleteAsync(HostNode.PathOf(Room, "bob", ""));
+        Assert.Equal(HttpStatusCode.NoContent, untracked.StatusCode);
+
+        _supervisor.Resume(null);
+
+        using var published = await message;
+        Assert.Equal(HttpStatusCode.NoContent, published.StatusCode);
+    }
+
+    [Fact]
+    public async Task A_node_that_waits_for_peers_gives_the_reason_at_once_on_every_route_except_its_list_of_nodes()
+    {
+        const string Reason = "The node is waiting for peers";
+        var waiting = DisposeAfterTest(await HostNode.StartUnreadyAsync("--wait-for-peers", "--seeds", _seed.Tracker.Self.Address));
+        var operations = await ApiOperation.ListAsync(waiting);
+
+        foreach (var operation in operations.Where(operation => operation.Id != "ListNodes"))
+        {
+            using var response = await operation.SendAsync(waiting, operation.Needed);
+            Assert.Equal(
+                (operation.Id, operation.IsStream ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable, true),
+                (operation.Id, response.StatusCode, (await response.Content.ReadAsStringAsync().InTime()).Contains(Reason))
+            );
+        }
+
+        using var broadcast = await waiting.Http.PostAsJsonAsync("/realtime/v1/api/broadcast/room/events/wave", Alice);
+        Assert.Contains(Reason, (string)(await Problem.AssertAsync(broadcast, HttpStatusCode.ServiceUnavailable))["detail"]!);
+        Assert.NotEmpty((await waiting.GetAsync("/api/nodes"))["nodes"]!.AsArray());
+
+        _supervisor.Resume(null);
+
+        await waiting.Tracker.Ready.InTime();
+        foreach (var operation in operations)
+        {
+            using var response = await operation.SendAsync(waiting, operation.Needed);
+            Assert.True(response.IsSuccessStatusCode, $"{operation.Id}: {response.StatusCode}");
+        }
     }
 
     [Fact]
