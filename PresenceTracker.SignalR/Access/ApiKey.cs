@@ -33,6 +33,8 @@ internal static class ApiKey
     public static bool IsInHeader(HttpRequest request, PresenceApiOptions options) =>
         BearerOf(request) is { } sent && Matches(sent, options);
 
+    public static bool IsQueryParameter(string name) => QueryParameters.Contains(name, StringComparer.OrdinalIgnoreCase);
+
     public static bool Matches(string credential, PresenceApiOptions options) => KeysOf(options).Any(key => AreEqual(credential, key));
 
     /// <summary>Also looks where browser clients put a token: the query, supabase-js's header, and phoenix.js's <c>authToken</c>.</summary>

@@ -33,12 +33,12 @@ public static class PresenceApiEndpoints
 
         // A group of its own, because the application can add routes to the one that is returned.
         var api = group.MapGroup("").WithMetadata(PathNamesPolicy.Metadata);
-        MapClientRoutes(api);
+        MapClientRoutes(IgnoredInputFilter.AddTo(api.MapGroup("")));
         var withKey = api.MapGroup("")
             .AddEndpointFilter(ApiFilters.RequireApiKey)
             .AddEndpointFilter(ApiFilters.RejectWhileWaitingForPeers)
             .AddEndpointFilter(ApiFilters.CheckCallerAsync);
-        MapBackendRoutes(withKey.ProducesProblem(StatusCodes.Status401Unauthorized));
+        MapBackendRoutes(IgnoredInputFilter.AddTo(withKey).ProducesProblem(StatusCodes.Status401Unauthorized));
         return group;
     }
 

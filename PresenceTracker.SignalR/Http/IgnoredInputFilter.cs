@@ -1,0 +1,154 @@
+using System.Reflection;
+using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Http.Metadata;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using PresenceTracker.Diagnostics;
+
+namespace PresenceTracker.SignalR.Http;
+
+/// <summary>
+/// Compares a request with the parameters of its route's handler. It rejects a write that would ignore one of the
+/// <see cref="ScopeParameters"/>, and logs anything else that is ignored. It never acts on such a part, because the application's
+/// middleware may not have checked it. Each route has its own instance. Thread-safe.
+/// </summary>
+internal sealed partial class IgnoredInputFilter
+{
+    // Callers choose the names, so further ones share a single warning.
+    private const int DistinctWarningsMax = 10;
+    private const int NamesPerWarningMax = 10;
+
+    private readonly Dictionary<string, ParameterInfo> _parameters;
+    private readonly ParameterInfo[] _scope;
+    private readonly ILogger _logger;
+    private readonly HashSet<string> _warnings = [];
+    private LogThrottle? _throttle;
+
+    private IgnoredInputFilter(EndpointFilterFactoryContext route)
+    {
+        _parameters = route.MethodInfo.GetParameters().Where(IsFromUrl).ToDictionary(own => own.Name!, StringComparer.OrdinalIgnoreCase);
+        _scope = [.. _parameters.Values.Where(own => ScopeParameters.Contains(own.Name!))];
+        _logger = route.ApplicationServices.GetRequiredService<ILogger<IgnoredInputFilter>>();
+
+        static bool IsFromUrl(ParameterInfo own) =>
+            own.ParameterType == typeof(string) || own.ParameterType == typeof(string[]) || own.ParameterType == typeof(PathName);
+    }
+
+    /// <summary>Call it after adding the filters that check credentials, so that the body of a rejected caller is not read.</summary>
+    public static RouteGroupBuilder AddTo(RouteGroupBuilder routes) =>
+        routes.AddEndpointFilterFactory(
+            (route, next) =>
+            {
+                var filter = new IgnoredInputFilter(route);
+                return call => filter.InvokeAsync(call, next);
+            }
+        );
+
+    private async ValueTask<object?> InvokeAsync(EndpointFilterInvocationContext call, EndpointFilterDelegate next)
+    {
+        var http = call.HttpContext;
+        var scope = HttpMethods.IsGet(http.Request.Method) ? [] : _scope;
+        List<string>? ignored = null;
+        foreach (var (name, values) in http.Request.Query)
+        {
+            if (!_parameters.TryGetValue(name, out var own))
+            {
+                foreach (var value in values)
+                    RejectIfMeantForAbsent(call, scope, name, value ?? "", "the query");
+            }
+            else if (values.Count > 1 && scope.Contains(own))
+            {
+                Refusal.Invalid($"The parameter '{own.Name}' is repeated. Send one request for each value.").Throw();
+            }
+
+            if (own is null ? !ApiKey.IsQueryParameter(name) : IsOverriddenByPath(call, own))
+                (ignored ??= []).Add(Describe(name, values.ToString()));
+        }
+
+        var isBodyUnread = UnreadBody.MayExist(http) && http.GetEndpoint()!.Metadata.GetMetadata<IAcceptsMetadata>() is null;
+        if (isBodyUnread && (scope is [] ? http.Request.ContentLength > 0 : await CheckBodyAsync(call).ConfigureAwait(false)))
+            (ignored ??= []).Add("the body");
+        if (ignored is not null)
+            Warn(http, string.Join(", ", ignored.Distinct().Take(NamesPerWarningMax)));
+        return await next(call).ConfigureAwait(false);
+    }
+
+    /// <returns>Whether the body has a field that is not also in the URL.</returns>
+    private async Task<bool> CheckBodyAsync(EndpointFilterInvocationContext call)
+    {
+        var hasIgnoredField = false;
+        foreach (var (name, value) in await UnreadBody.ReadFieldsAsync(call.HttpContext).ConfigureAwait(false))
+        {
+            if (_parameters.TryGetValue(name, out var own) && call.Arguments[own.Position] is { } used)
+            {
+                // Some clients send each parameter in both places. An application's filter may have replaced the argument.
+                if (value == $"{used}" || value == call.HttpContext.Request.Query[name])
+                    continue;
+                if (_scope.Contains(own))
+                    Refusal.Invalid($"The field '{name}' in the body differs from the URL. This route reads only the URL.").Throw();
+            }
+
+            RejectIfMeantForAbsent(call, _scope, name, value, "the body");
+            hasIgnoredField = true;
+        }
+
+        return hasIgnoredField;
+    }
+
+    private static void RejectIfMeantForAbsent(
+        EndpointFilterInvocationContext call,
+        ParameterInfo[] scope,
+        string name,
+        string value,
+        string place
+    )
+    {
+        var isRemoval = HttpMethods.IsDelete(call.HttpContext.Request.Method);
+        foreach (var own in scope)
+        {
+            if (call.Arguments[own.Position] is null && ScopeParameters.IsMeantAs(own.Name!, name, value, isRemoval))
+            {
+                var sent = $"'{Excerpt.Of(name)}' in {place}";
+                Refusal.Invalid($"This route does not read {sent}. Use the query parameter '{own.Name}', or remove it.").Throw();
+            }
+        }
+    }
+
+    // The query has a name of the path only if the path has the placeholder, which middleware may have replaced by now.
+    private static bool IsOverriddenByPath(EndpointFilterInvocationContext call, ParameterInfo own) =>
+        call.Arguments[own.Position] is PathName name
+        && name.Value != call.HttpContext.Request.Query[own.Name!]
+        && !RawPath.Split(RawPath.Of(call.HttpContext)).Contains(RawPath.Placeholder);
+
+    // A name without a value can be a secret itself, as in ?TOKEN, also with Base64 padding.
+    private static string Describe(string name, string value) =>
+        value.Trim('=', ',').Length > 0 && PlainName().IsMatch(name) ? $"'{name}'" : "a query parameter";
+
+    private void Warn(HttpContext http, string parts)
+    {
+        var request = new ApiRequest(http);
+        lock (_warnings)
+        {
+            if (_warnings.Count < DistinctWarningsMax)
+                _warnings.Add(parts);
+            _throttle ??= new(request.Tracker.SystemClock);
+            if (!_throttle.ShouldLog(_warnings.Contains(parts) ? parts : ""))
+                return;
+        }
+
+        var route = (http.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText;
+        LogIgnored(parts, http.Request.Method, route, _parameters.Count == 0 ? "none" : string.Join(", ", _parameters.Keys));
+    }
+
+    [GeneratedRegex(@"^[A-Za-z_][A-Za-z0-9_.\[\]-]{0,29}\z")]
+    private static partial Regex PlainName();
+
+    [LoggerMessage(
+        4002,
+        LogLevel.Warning,
+        "The HTTP API ignored {Parts} of {Method} {Route}. The route's parameters are: {Parameters}. "
+            + "This is logged at most once in ten minutes"
+    )]
+    private partial void LogIgnored(string parts, string method, string? route, string parameters);
+}
