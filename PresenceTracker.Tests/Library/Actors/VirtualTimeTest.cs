@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Library.Actors;
 /// A base for tests with one node on a virtual clock. Actors still run asynchronously, so call <see cref="SettleAsync"/> before you
 /// advance the clock or assert that something did not happen.
 /// </summary>
-public abstract class VirtualTimeTest : VirtualClockTest
+public abstract class VirtualTimeTest : VirtualClockTest, IAsyncLifetime
 {
     protected const string Room = "room:1";
 
@@ -22,11 +22,12 @@ public abstract class VirtualTimeTest : VirtualClockTest
     /// <summary>The supervisor of the node's actors.</summary>
     internal ActorSelection Node => Sys.ActorSelection(ActorPaths.Root);
 
-    internal async Task<IActorRef> ActorAsync(string name)
-    {
-        await Tracker.Ready.InTime();
-        return await Sys.ActorSelection($"{ActorPaths.Root}/{name}").ResolveOne(Expect.WaitTimeout);
-    }
+    /// <summary>Waits until the node is ready. A write can complete before that.</summary>
+    public Task InitializeAsync() => Tracker.Ready.InTime();
+
+    public Task DisposeAsync() => Task.CompletedTask;
+
+    internal Task<IActorRef> ActorAsync(string name) => Sys.ActorSelection($"{ActorPaths.Root}/{name}").ResolveOne(Expect.WaitTimeout);
 
     /// <summary>Suspends the shard while the calls start, so that it finds all of them in its mailbox at once.</summary>
     internal async Task<T> QueueCallsTogetherAsync<T>(Func<Task<T>> startCalls)
