@@ -162,6 +162,7 @@ public sealed class WithPresenceTrackerTests
         using var host = BuildHost(akka => akka.WithRemoting("127.0.0.1", 0).WithPresenceTracker());
         await host.StartAsync();
         var tracker = host.Services.GetRequiredService<Tracker>();
+        await tracker.Ready.InTime();
         using var other = BuildHost(akka =>
             akka.WithRemoting("127.0.0.1", 0).WithPresenceTracker(presence => presence.Seeds.Add(tracker.Self.Address))
         );

@@ -343,6 +343,7 @@ public sealed class TrackTests(SingleNode node)
             }
         });
 
+        await Expect.UntilAsync(() => Volatile.Read(ref reads) > 0, "the reader to start");
         for (var i = 1; i <= 2_000; i++)
         {
             await _tracker.UpdateAsync(_topic, "alice", _owner, new { n = i });

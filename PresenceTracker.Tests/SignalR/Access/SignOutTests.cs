@@ -28,9 +28,11 @@ public sealed class SignOutTests : WebServerTest
         var laptop = await SignInAsync(first, "laptop");
         var tabs = await Task.WhenAll(Enumerable.Range(0, 15).Select(tab => OpenTabAsync(hubs[tab % 2], laptop)));
         var phone = await OpenTabAsync(hubs[1], await SignInAsync(first, "phone"));
+        var signOutOnUnused = unused.NextSignOutAsync("ann");
 
         Assert.Equal(HttpStatusCode.OK, await GetAsync(first, "/out", laptop));
 
+        await signOutOnUnused;
         await Expect.UntilAsync(() => tabs.All(tab => tab.Count >= 2), "every tab to fail to reconnect");
         Assert.All(tabs.SelectMany(tab => tab), outcome => Assert.Equal("Unauthenticated", outcome));
         await Expect.UntilAsync(() => first.Tracker.GetByKey(Room, "ann").Count == 1, "only the phone to stay listed");

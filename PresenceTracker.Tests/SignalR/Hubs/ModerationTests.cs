@@ -187,6 +187,9 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
             await socket.SendAsync($$"""["{{n}}","{{n}}","{{topic}}","phx_join",{"key":"ann"}]""");
         }
 
+        // The two replies show that the first join has finished and that the server has read the others.
+        await socket.SendAsync("""[null,"9","phoenix","heartbeat",{}]""");
+        await socket.ReadRepliesAsync(2);
         await authorizer.Asked.InTime();
         await app.Presence.DisconnectAsync("ann", "spam");
 

@@ -127,6 +127,7 @@ public sealed class SocketFeedTests
         await app.Tracker.TrackAsync("room:1", "brief", Owner.Lease(TimeSpan.FromHours(1)));
         await app.Tracker.UntrackAsync("room:1", "brief", Owner.Lease(TimeSpan.FromHours(1)));
         await app.Tracker.TrackAsync("room:1", "second", Owner.Lease(TimeSpan.FromHours(1)));
+        await app.Tracker.WaitForIdleAsync().InTime();
 
         // The feed may not have started its timer yet, so the clock advances until the diff arrives.
         var received = client.ExpectAsync(Joined("second"));
