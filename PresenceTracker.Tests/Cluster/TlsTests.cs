@@ -112,10 +112,8 @@ public sealed class TlsTests : TlsTestBase
     [Fact]
     public async Task Join_and_leave_over_TLS_log_no_warnings()
     {
-        // A stall of the test process can outlast the default of 2 s, and Akka.Remote would rightly warn of that.
-        const string Timeouts = "akka.remote { handshake-timeout = 20 s, dot-netty.tcp.connection-timeout = 20 s }\n";
-        var a = Start(Timeouts + Authority.Settings(), out var warnings);
-        var b = Start(Timeouts + Authority.Settings(), out _, seed: a.Self.Address);
+        var a = Start(Expect.LongHandshakeHocon + Authority.Settings(), out var warnings);
+        var b = Start(Expect.LongHandshakeHocon + Authority.Settings(), out _, seed: a.Self.Address);
         await b.Ready.InTime();
         await b.LeaveAsync().InTime();
 

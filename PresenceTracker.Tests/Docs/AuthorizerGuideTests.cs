@@ -1,5 +1,6 @@
 using System.Security.Claims;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Time.Testing;
 
 namespace PresenceTracker.Tests.Docs;
 
@@ -134,6 +135,11 @@ public sealed class AuthorizerGuideTests : WebServerTest
         var add = run.GetMethod("RunAsync")!.CreateDelegate<Func<IServiceCollection, Task>>();
         return DisposeAfterTest(await HubApp.StartAsync(url: null, add: Add, map: SignIn, validatesServices: true));
 
-        void Add(IServiceCollection services) => Assert.True(add(db.AddTo(services)).IsCompletedSuccessfully);
+        void Add(IServiceCollection services)
+        {
+            // On a busy machine, compiling the first EF Core query can outlast the timeout of an access check.
+            services.AddSingleton<TimeProvider>(new FakeTimeProvider());
+            Assert.True(add(db.AddTo(services)).IsCompletedSuccessfully);
+        }
     }
 }

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Library.Actors;
@@ -7,7 +8,7 @@ namespace PresenceTracker.Tests.Library.Actors;
 public sealed class PeerPortsTests : IDisposable
 {
     private readonly int _port = FreePorts.Take();
-    private readonly PeerPorts _ports = new(TimeProvider.System);
+    private readonly PeerPorts _ports = new(new FakeTimeProvider());
     private readonly List<int> _sent = [];
     private TcpListener? _listener;
 

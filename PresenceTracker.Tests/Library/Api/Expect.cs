@@ -5,6 +5,12 @@ namespace PresenceTracker.Tests.Library.Api;
 /// <summary>Waits with a timeout, so that a broken test fails instead of hanging.</summary>
 internal static class Expect
 {
+    /// <summary>
+    /// A stall of the test process can outlast a node's handshake timeout of 2 s. Akka.Remote then logs a warning and drops the messages
+    /// that were waiting for the connection.
+    /// </summary>
+    public const string LongHandshakeHocon = "akka.remote { handshake-timeout = 20 s, dot-netty.tcp.connection-timeout = 20 s }\n";
+
     public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     public static Task InTime(this Task task) => task.WaitAsync(WaitTimeout);

@@ -94,7 +94,7 @@ public sealed class DispatcherTests : IAsyncLifetime
     private static Config NodeConfig() =>
         PresenceConfig.ForNewSystem(
             new RemotingAddress("127.0.0.1", 0),
-            ConfigurationFactory.ParseString("akka { stdout-loglevel = OFF, loggers = [] }")
+            ConfigurationFactory.ParseString(Expect.LongHandshakeHocon + "akka { stdout-loglevel = OFF, loggers = [] }")
         );
 
     /// <summary>Whether a thread pool thread serialized, deserialized and handled this message.</summary>

@@ -5,7 +5,7 @@ using PresenceTracker.Transport;
 namespace PresenceTracker.Tests.Library.Configuration;
 
 /// <summary>Where a node listens and how it resolves names, in IPv4, IPv6 and dual-stack networks.</summary>
-public sealed class ListenAddressTests
+public sealed class ListenAddressTests(StallFreeClock clock) : IClassFixture<StallFreeClock>
 {
     private const string Ipv4 = "10.0.0.5";
     private const string Ipv6 = "fd00::5";
@@ -85,11 +85,11 @@ public sealed class ListenAddressTests
         Assert.DoesNotContain(log.Entries, entry => entry.Level >= LogLevel.Error);
     }
 
-    private static async Task<SocketError> DialAsync(string resolved)
+    private async Task<SocketError> DialAsync(string resolved)
     {
         using var listener = new TcpListener(IPAddress.Loopback, port: 0);
         listener.Start();
-        var ports = new PeerPorts(TimeProvider.System)
+        var ports = new PeerPorts(clock)
         {
             Resolver = new PeerResolver(AddressFamily.InterNetwork, (_, _) => Task.FromResult(Parse(resolved))),
         };

@@ -15,6 +15,7 @@ public sealed class LoopbackWarningTests : TestKit
         """
         akka.loglevel = WARNING
         akka.stdout-loglevel = OFF
+        akka.test.single-expect-default = 20 s
         akka.loggers = ["PresenceTracker.Tests.Library.Api.SilentLogger, PresenceTracker.Tests"]
         """
     );

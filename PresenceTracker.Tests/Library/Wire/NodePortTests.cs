@@ -8,7 +8,8 @@ public sealed class NodePortTests : IAsyncLifetime
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
-    private readonly WireNode _node = WireNode.WithTrackerConfig();
+    // This node keeps the default handshake timeout, which is what closes a silent connection.
+    private readonly WireNode _node = WireNode.WithTrackerConfig(hocon: "");
     private readonly WireNode _peer = WireNode.WithTrackerConfig();
 
     public static TheoryData<string, byte[]> Garbage =>

@@ -19,12 +19,12 @@ internal sealed class WireNode : IAsyncDisposable
     }
 
     /// <summary>Creates a system with the configuration of a tracker node.</summary>
-    public static WireNode WithTrackerConfig() =>
+    public static WireNode WithTrackerConfig(string hocon = Expect.LongHandshakeHocon) =>
         new(
             "node",
             PresenceConfig.ForNewSystem(
                 new RemotingAddress("127.0.0.1", 0),
-                ConfigurationFactory.ParseString("akka { stdout-loglevel = OFF, loggers = [] }")
+                ConfigurationFactory.ParseString(hocon + "akka { stdout-loglevel = OFF, loggers = [] }")
             )
         );
 
