@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Http.Features;
 using PresenceTracker.Configuration;
 using PresenceTracker.Host.Http;
 using PresenceTracker.Host.Settings;
@@ -54,8 +55,16 @@ internal sealed partial class OriginMiddleware(RequestDelegate next, HostSetting
         || !(HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method) || HttpMethods.IsOptions(request.Method));
 
     private static bool IsSameOrigin(string origin, HttpRequest request) =>
+        IsOriginOf(origin, PublicSchemeOf(request), request.Host) || (IsPlainLoopback(request) && IsOriginOf(origin, "http", request.Host));
+
+    // A tunnel that terminates TLS, such as that of GitHub Codespaces, rewrites the host and the origin to the local address.
+    // The scheme does not show whether the connection has TLS, because the forwarded headers middleware replaces it.
+    private static bool IsPlainLoopback(HttpRequest request) =>
+        LoopbackHosts.IsLocal(request.Host.Host) && request.HttpContext.Features.Get<ITlsConnectionFeature>() is null;
+
+    private static bool IsOriginOf(string origin, string scheme, HostString host) =>
         Uri.TryCreate(origin, UriKind.Absolute, out var site)
-        && Uri.TryCreate($"{PublicSchemeOf(request)}://{request.Host}", UriKind.Absolute, out var own)
+        && Uri.TryCreate($"{scheme}://{host}", UriKind.Absolute, out var own)
         && site.GetLeftPart(UriPartial.Authority).Equals(own.GetLeftPart(UriPartial.Authority), StringComparison.OrdinalIgnoreCase);
 
     // The header needs no trusted proxy, because another origin's page cannot add it without a preflight. Its first value is the browser's.

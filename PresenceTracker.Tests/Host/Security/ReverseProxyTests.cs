@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.HostFiltering;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.HttpOverrides;
 
@@ -19,8 +20,7 @@ public sealed class ReverseProxyTests : WebServerTest
         ("http://localhost", "ws", true),
         ("https://localhost", "http", false),
         ("https://localhost", "ws", false),
-        ("http://localhost", "https", false),
-        ("http://localhost", "wss", false),
+        ("http://localhost:8080", "https", false),
         ("https://localhost:8443", "https", false),
         ("https://other.example", "https", false),
         ("https://other.example", "https://other.example/", false),
@@ -33,16 +33,32 @@ public sealed class ReverseProxyTests : WebServerTest
     [InlineData(true)]
     public async Task Only_the_origin_with_the_forwarded_scheme_and_the_same_host_is_allowed(bool usesForwardedHeaders)
     {
-        Action<IServiceCollection>? add = usesForwardedHeaders
-            ? services => services.AddSingleton<IStartupFilter, ForwardedScheme>()
-            : null;
-        var node = DisposeAfterTest(await HostNode.StartAsync(add, []));
+        var node = await StartAsync(usesForwardedHeaders);
 
         foreach (var (origin, proto, isAllowed) in Origins)
         {
             (string, string)[] forwarded = [("Host", "localhost"), ("X-Forwarded-Proto", proto), ("X-Forwarded-Host", "other.example")];
             var status = await PostAsync(node, Negotiate, [("Origin", origin), .. forwarded]);
             Assert.Equal((origin, proto, isAllowed ? HttpStatusCode.OK : HttpStatusCode.Forbidden), (origin, proto, status));
+        }
+    }
+
+    /// <summary>A tunnel such as that of GitHub Codespaces rewrites both the host and the origin to the local address.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Behind_TLS_the_http_origin_of_the_same_host_is_allowed_only_for_a_loopback_host(bool usesForwardedHeaders)
+    {
+        var node = await StartAsync(usesForwardedHeaders);
+        string[] loopback = ["localhost:5000", "localhost", "127.0.0.1:5000", "[::1]:5000"];
+
+        foreach (var host in (string[])[.. loopback, "presence.example", "localhost.example:5000", "10.0.0.4:5000"])
+        {
+            foreach (var proto in (string[])["https", "wss"])
+            {
+                var status = await PostAsync(node, Negotiate, ("Host", host), ("Origin", $"http://{host}"), ("X-Forwarded-Proto", proto));
+                Assert.Equal((host, loopback.Contains(host) ? HttpStatusCode.OK : HttpStatusCode.Forbidden), (host, status));
+            }
         }
     }
 
@@ -76,6 +92,18 @@ public sealed class ReverseProxyTests : WebServerTest
         Assert.Equal(HttpStatusCode.Unauthorized, await PostAsync(node, named, ("Cookie", $"{Name}=wrong%0A")));
         Assert.Equal(HttpStatusCode.Unauthorized, await PostAsync(node, Negotiate, cookie));
         Assert.Equal(HttpStatusCode.Unauthorized, await PostAsync(node, $"/api/presences?access_token={Name}", cookie));
+    }
+
+    private async Task<HostNode> StartAsync(bool usesForwardedHeaders)
+    {
+        return DisposeAfterTest(await HostNode.StartAsync(Add, []));
+
+        void Add(IServiceCollection services)
+        {
+            services.PostConfigure<HostFilteringOptions>(filter => filter.AllowedHosts = ["*"]);
+            if (usesForwardedHeaders)
+                services.AddSingleton<IStartupFilter, ForwardedScheme>();
+        }
     }
 
     private static async Task<HttpStatusCode> PostAsync(HostNode node, string path, params (string Name, string Value)[] headers)
