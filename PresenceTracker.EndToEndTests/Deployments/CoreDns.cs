@@ -1,13 +1,12 @@
 namespace PresenceTracker.EndToEndTests.Deployments;
 
 /// <summary>
-/// CoreDNS in the last namespace of a network, with the records of one headless service. Like the DNS server of Kubernetes, it caches
-/// responses, including that a name does not exist. It forwards no query.
+/// CoreDNS in the last namespace of a network, with the records of one headless service. Like the DNS server of Kubernetes, it shuffles
+/// addresses and caches responses, including that a name does not exist. It forwards no query.
 /// </summary>
-internal sealed class CoreDns(NamespaceNetwork network, string service) : IAsyncDisposable
+/// <param name="domain">The domain of the service. Docker's names are in the root domain.</param>
+internal sealed class CoreDns(NamespaceNetwork network, string service, string domain = "cluster.test") : IAsyncDisposable
 {
-    private const string Domain = "cluster.test";
-
     private readonly TestFolder _folder = new();
     private ChildProcess? _process;
     private int _serial;
@@ -17,7 +16,8 @@ internal sealed class CoreDns(NamespaceNetwork network, string service) : IAsync
     {
         Publish(pods);
         var corefile = $$"""
-            {{Domain}} {
+            {{domain}} {
+                loadbalance
                 cache 5
                 file {{_folder.FullName}}/zone {
                     reload 1s
@@ -25,7 +25,7 @@ internal sealed class CoreDns(NamespaceNetwork network, string service) : IAsync
             }
             """;
         var (name, address) = network.All[^1];
-        await network.SetNameServerAsync(address, Domain);
+        await network.SetNameServerAsync(address, domain);
         _process = new(
             "coredns",
             "ip",

@@ -1,46 +1,64 @@
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Http.Connections;
 
 namespace PresenceTracker.EndToEndTests.Deployments;
 
-/// <summary>
-/// Runs a proxy on loopback with its file from <c>packaging</c>. It contacts only the Hosts: certificates are self-signed, and version
-/// checks are off.
-/// </summary>
-internal sealed class ReverseProxy(string program, IEnumerable<HostProcess> hosts) : IAsyncDisposable
+/// <summary>Runs a proxy in the folder <c>packaging</c>, with its unedited file and the command at the top of that file.</summary>
+/// <param name="machine">The network namespace in which it runs.</param>
+/// <param name="address">The IP address of that namespace.</param>
+internal sealed class ReverseProxy(string program, string machine, string address) : IAsyncDisposable
 {
     private readonly TestFolder _folder = new();
-    private readonly string[] _hosts = [.. hosts.Select(host => host.Url.Authority)];
-    private readonly int _port = FreePorts.Take();
     private ChildProcess? _process;
 
-    /// <summary>Only for Caddy and Traefik.</summary>
-    public bool UsesTls { get; init; }
+    public static TheoryData<string> Programs => ["nginx", "haproxy", "caddy", "traefik"];
 
-    /// <summary>Whether Caddy runs without our log filter.</summary>
-    public bool HasDefaultLog { get; init; }
+    public string Address => address;
 
-    public Uri Url => new($"{(UsesTls ? "https" : "http")}://127.0.0.1:{_port}/");
+    public Uri Url { get; } = new(program is "caddy" or "traefik" ? "https://presence.example/" : "http://presence.example:8080/");
 
-    public HttpClient Http =>
-        field ??= new(new HttpClientHandler { ServerCertificateCustomValidationCallback = (_, _, _, _) => true }) { BaseAddress = Url };
+    public HttpClient Http => field ??= new(NewHandler()) { BaseAddress = Url };
 
     public string Log => File.ReadAllText(PathOf("log"));
 
-    public Task<ReverseProxy> StartAsync() =>
-        this.StartedAsync(async _ =>
+    /// <summary>A command that runs its arguments in the proxy's namespace, where Node.js can connect to <see cref="Url"/>.</summary>
+    public string[] Launcher =>
+        [
+            .. (string[])["ip", "netns", "exec", machine, "env", "-C", Path.Combine(Repository.Root, "packaging")],
+            $"PATH={CondaServers.Folder}:{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin",
+            $"XDG_DATA_HOME={_folder.FullName}",
+            $"XDG_CONFIG_HOME={_folder.FullName}",
+            "NODE_TLS_REJECT_UNAUTHORIZED=0",
+        ];
+
+    public async Task StartAsync()
+    {
+        var command = program switch
         {
-            var command = program switch
-            {
-                "nginx" => ConfigureNginx(),
-                "haproxy" => ConfigureHAProxy(),
-                "caddy" => ConfigureCaddy(),
-                _ => ConfigureTraefik(),
-            };
-            _process = new ChildProcess(program, "sh", ["-c", "exec \"$@\" >>\"$0\" 2>&1", _folder.Write("log", ""), .. command]);
-            await Eventually.HoldsAsync($"{program} to serve", Expect.WaitTimeout, async () =>
-                await FailureOfAsync("health/ready") is { } failure ? $"{failure}\n{Log}" : null
-            );
+            "nginx" => $"{CommandOf("nginx.conf")} {PrepareNginx()}",
+            "haproxy" => CommandOf("haproxy.cfg"),
+            "caddy" => CommandOf("Caddyfile"),
+            // The file must keep tokens out of an access log that the operator has turned on.
+            _ => $"{CommandOf("traefik-dynamic.yaml")} --accessLog --global.checkNewVersion=false",
+        };
+        if (program == "caddy")
+            StoreCaddyCertificate();
+
+        _process = new(program, Launcher[0], [.. Launcher[1..], "sh", "-c", $"exec {command} >>\"$0\" 2>&1", _folder.Write("log", "")]);
+        await Eventually.HoldsAsync($"{program} to serve", Expect.WaitTimeout, async () =>
+        {
+            Assert.False(_process.HasExited, $"{command} has exited:\n{Log}");
+            return await FailureOfAsync("health/ready") is { } failure ? $"{failure}\n{Log}" : null;
         });
+    }
+
+    /// <summary>Runs a command in the proxy's folder and namespace.</summary>
+    public Task ExecuteAsync(params string[] command) => ConsoleProcess.ExecuteAsync(Launcher[0], [.. Launcher[1..], .. command]);
+
+    public long WorkingSetBytes() => _process!.WorkingSetBytes();
 
     /// <returns>Null if the request succeeds.</returns>
     public async Task<string?> FailureOfAsync(string path)
@@ -56,80 +74,84 @@ internal sealed class ReverseProxy(string program, IEnumerable<HostProcess> host
         }
     }
 
-    public Task ReloadCaddyAsync() => ConsoleProcess.ExecuteAsync("env", [.. CaddyCommand("reload"), "--force"]);
+    /// <summary>A SignalR client that negotiates, and neither reconnects nor falls back to another transport.</summary>
+    public HubConnection NewHubConnection(HttpTransportType transport) =>
+        new HubConnectionBuilder()
+            .WithUrl(new Uri(Url, "hubs/presence"), transport, options =>
+            {
+                options.HttpMessageHandlerFactory = _ => NewHandler();
+                options.WebSocketFactory = (context, _) => new(SocketClient.OpenAsync(context.Uri, NewHandler()));
+            })
+            .Build();
 
     public async ValueTask DisposeAsync()
     {
         Http.Dispose();
+        if (_process is { HasExited: false })
+        {
+            // The workers of nginx would outlive their master.
+            using var process = Process.GetProcessById(_process.ProcessId);
+            process.Kill(entireProcessTree: true);
+        }
+
         if (_process is not null)
             await _process.DisposeAsync();
         _folder.Dispose();
     }
 
-    private static string Replace(string text, string pattern, string replacement)
-    {
-        Assert.Matches(pattern, text);
-        return Regex.Replace(text, pattern, replacement);
-    }
+    private string CommandOf(string file) =>
+        Assert.Single(Regex.Matches(Repository.Read("packaging", file), $"(?m)^#   ({program} .*)$")).Groups[1].Value;
 
     private string PathOf(string name) => Path.Combine(_folder.FullName, name);
 
-    private string ForEachHost(Func<string, string> line) => string.Concat(_hosts.Select(host => line(host) + "\n"));
+    // The test process cannot resolve the proxy's name, and the certificates are self-signed.
+    private SocketsHttpHandler NewHandler() =>
+        new()
+        {
+            UseProxy = false,
+            SslOptions = { RemoteCertificateValidationCallback = (_, _, _, _) => true },
+            ConnectCallback = async (_, cancellationToken) =>
+            {
+                var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+                try
+                {
+                    await socket.ConnectAsync(IPAddress.Parse(address), Url.Port, cancellationToken);
+                    return new NetworkStream(socket, ownsSocket: true);
+                }
+                catch
+                {
+                    socket.Dispose();
+                    throw;
+                }
+            },
+        };
 
-    private string[] ConfigureNginx()
+    /// <returns>The arguments for what nginx's image provides: its folders, a user for the workers, and no daemon.</returns>
+    private string PrepareNginx()
     {
-        var text = Replace(Repository.Read("packaging", "nginx.conf"), "8080", Url.Authority);
-        text = Replace(text, "server presence:5000 resolve(.*)", ForEachHost(host => $"server {host}$1"));
-        var file = _folder.Write("nginx.conf", Replace(text, "resolver .*", ""));
-        return ["/usr/sbin/nginx", "-e", "stderr", "-c", file, "-g", $"daemon off; master_process off; pid {file}.pid;"];
+        Directory.CreateDirectory(PathOf("var/run/nginx"));
+        Directory.CreateDirectory(PathOf("var/tmp/nginx"));
+        return $"-p {_folder.FullName} -e stderr -g 'daemon off; user root;'";
     }
 
-    private string[] ConfigureHAProxy()
+    // With a current certificate and renewal information in its storage, Caddy does not contact a certificate authority.
+    private void StoreCaddyCertificate()
     {
-        var text = Replace(Repository.Read("packaging", "haproxy.cfg"), ":8080", Url.Authority);
-        text = Replace(text, @"( *server node\d \S+\n)+", ForEachHost(host => $"server {host} {host}"));
-        return ["/usr/sbin/haproxy", "-db", "-f", _folder.Write("haproxy.cfg", text)];
-    }
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var (request, names) = (
+            new CertificateRequest($"CN={Url.Host}", key, HashAlgorithmName.SHA256),
+            new SubjectAlternativeNameBuilder()
+        );
+        names.AddDnsName(Url.Host);
+        request.CertificateExtensions.Add(names.Build());
+        var now = TimeProvider.System.GetUtcNow();
+        using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddDays(90));
 
-    private string[] ConfigureCaddy()
-    {
-        var localOnly = $"""
-            admin unix/{PathOf("admin")}
-            default_bind 127.0.0.1
-            local_certs
-            skip_install_trust
-            ocsp_stapling off
-            auto_https disable_redirects
-            """;
-        var text = Replace(Repository.Read("packaging", "Caddyfile"), @"(?m)^\{$", "{\n" + localOnly);
-        text = Replace(text, "presence.example", Url.GetLeftPart(UriPartial.Authority));
-        text = Replace(text, @"reverse_proxy( \S+:5000)+", $"reverse_proxy {string.Join(' ', _hosts)}");
-        _folder.Write("Caddyfile", HasDefaultLog ? Replace(text, @"format filter \{[^}]*\}", "") : text);
-        return ["env", .. CaddyCommand("run")];
-    }
-
-    private string[] CaddyCommand(string verb) =>
-        [
-            $"XDG_DATA_HOME={PathOf("data")}",
-            $"XDG_CONFIG_HOME={PathOf("config")}",
-            CondaServers.PathOf("caddy"),
-            verb,
-            "-c",
-            PathOf("Caddyfile"),
-        ];
-
-    private string[] ConfigureTraefik()
-    {
-        var text = Replace(Repository.Read("packaging", "traefik.yaml"), "presence.example", Url.Host);
-        text = Replace(text, @"(?:( *)- url: \S+\n)+", ForEachHost(host => $"$1- url: http://{host}"));
-        return
-        [
-            CondaServers.PathOf("traefik"),
-            "--global.checkNewVersion=false",
-            "--global.sendAnonymousUsage=false",
-            "--accessLog=true",
-            $"--entryPoints.websecure.address={Url.Authority}",
-            $"--providers.file.filename={_folder.Write("traefik.yaml", UsesTls ? text : Replace(text, "tls: {}", ""))}",
-        ];
+        var folder = $"caddy/certificates/acme-v02.api.letsencrypt.org-directory/{Url.Host}";
+        Directory.CreateDirectory(PathOf(folder));
+        _folder.Write($"{folder}/{Url.Host}.crt", certificate.ExportCertificatePem());
+        _folder.Write($"{folder}/{Url.Host}.key", key.ExportECPrivateKeyPem());
+        var details = new { sans = (string[])[Url.Host], issuer_data = new { renewal_info = new { _retryAfter = now.AddDays(1) } } };
+        _folder.Write($"{folder}/{Url.Host}.json", JsonSerializer.Serialize(details));
     }
 }

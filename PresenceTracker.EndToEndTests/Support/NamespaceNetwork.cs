@@ -44,6 +44,9 @@ internal sealed class NamespaceNetwork : IAsyncDisposable
             ])
         );
 
+    /// <summary>Gives a namespace another address, in a /24 subnet that only the namespaces can reach.</summary>
+    public Task AddAddressAsync(int index, string address) => RunAsync([$"ip -n {All[index].Name} address add {address}/24 dev eth0"]);
+
     /// <summary>
     /// Drops all packets from the other namespaces to this one, and also those in the other direction unless it is one-way.
     /// </summary>

@@ -1,8 +1,9 @@
 // Many people in one room by one client, and one more who only watches and stays.
-// node crowd.mjs ours|moving|phoenix URL ROOM COUNT: prints "listed" once the watcher lists all, and answers each line on its input by what it has seen.
+// node crowd.mjs ours|moving|negotiating|phoenix|longpoll URL ROOM COUNT
+// Prints "listed" once the watcher lists all, and answers each line on its input by what it has seen.
 import { createInterface } from "node:readline";
 import { HttpTransportType, HubConnectionBuilder, LogLevel } from "@microsoft/signalr";
-import { Presence as PhoenixPresence, Socket } from "phoenix";
+import { LongPoll, Presence as PhoenixPresence, Socket } from "phoenix";
 import WebSocket from "ws";
 import { Presence, PresenceClient } from "../../../clients/js/dist/index.js";
 
@@ -42,8 +43,12 @@ const kinds = {
   // Only a client that has the URL can open a second connection.
   moving: key => enter(new PresenceClient(hubUrl), key),
 
-  phoenix(key) {
-    const socket = new Socket(`${url.replace("http", "ws")}socket`, { transport: WebSocket });
+  negotiating: key => enter(new PresenceClient(new HubConnectionBuilder().withUrl(hubUrl).configureLogging(LogLevel.None).build()), key),
+
+  longpoll: key => kinds.phoenix(key, LongPoll),
+
+  phoenix(key, transport = WebSocket) {
+    const socket = new Socket(`${url.replace("http", "ws")}socket`, { transport });
     socket.connect();
     const channel = socket.channel(room, key ? { key } : {});
     const presence = new PhoenixPresence(channel);

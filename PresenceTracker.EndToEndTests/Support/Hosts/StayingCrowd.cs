@@ -53,18 +53,14 @@ internal sealed class JavaScriptCrowd : StayingCrowd
 
     /// <summary>Connects the users, and waits until the watcher lists them all.</summary>
     /// <param name="client">The name of a client library in crowd.mjs.</param>
-    public static async Task<StayingCrowd> OpenAsync(string client, Uri url, int userCount)
+    /// <param name="launcher">A command that runs its arguments, for example in a network namespace.</param>
+    public static async Task<StayingCrowd> OpenAsync(string client, Uri url, int userCount, params string[] launcher)
     {
         var room = NewRoom(client);
-        var program = new ConsoleProcess(
-            "node",
-            Path.Combine(ThirdPartyClients.Folder, "crowd.mjs"),
-            client,
-            url.ToString(),
-            room,
-            $"{userCount}"
-        );
-        await program.PrintsAsync("^listed$", TimeSpan.FromSeconds(60));
+        var script = Path.Combine(ThirdPartyClients.Folder, "crowd.mjs");
+        string[] command = [.. launcher, "node", script, client, $"{url}", room, $"{userCount}"];
+        var program = new ConsoleProcess(command[0], command[1..]);
+        await program.StartedAsync(_ => program.PrintsAsync("^listed$", TimeSpan.FromSeconds(60)));
         return new JavaScriptCrowd(room, program);
     }
 

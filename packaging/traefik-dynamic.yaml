@@ -1,17 +1,19 @@
 # Traefik 3.7 in front of three nodes. Put in your host name and their addresses. See docs/operations/load-balancing.md.
-#   traefik --entryPoints.websecure.address=:443 --providers.file.filename=traefik.yaml
+#   traefik --entryPoints.websecure.address=:443 --providers.file.filename=traefik-dynamic.yaml
+# Do not name this file traefik.yaml, which Traefik reads as its static configuration.
 http:
   routers:
     presence:
-      rule: Host(`presence.example`) && !PathRegexp(`(?i)^/metrics`)
+      # Hides /metrics under any path base, but not a topic or key with that name. Traefik normalizes the path first.
+      rule: Host(`presence.example`) && (!PathRegexp(`(?i)metrics/?$`) || PathRegexp(`(?i)/api/(topics|keys|broadcast)/`))
       # Add your certResolver or certificate. Without one, Traefik uses a self-signed certificate.
       tls: {}
-      middlewares: [compress, retry]
+      # Do not add "compress": it keeps a compressor in memory for each event stream. The nodes compress their scripts.
+      middlewares: [retry]
       service: presence
       # The access log would record the query, where browsers send their token.
       observability: { accessLogs: false }
   middlewares:
-    compress: { compress: {} }
     # Try another node if one is stopping. The attempts must outlast a health check, because sticky sessions choose the same node until then.
     retry: { retry: { attempts: 5, initialInterval: 500ms } }
   serversTransports:
