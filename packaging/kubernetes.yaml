@@ -86,4 +86,6 @@ kind: PodDisruptionBudget
 metadata: { name: presence }
 spec:
   maxUnavailable: 1
+  # By default, pods that wait for peers would block the drain.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector: { matchLabels: { app: presence } }

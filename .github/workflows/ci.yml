@@ -12,6 +12,7 @@ on:
 permissions:
   contents: read
 
+# setup-dotnet installs the latest .NET 10 SDK into an empty folder. Among a runner's own SDKs, global.json selects an older one.
 jobs:
   # The scripts install Debian packages as root. Ubuntu has Chromium only as a snap.
   linux:
@@ -25,7 +26,9 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5
         with:
-          global-json-file: global.json
+          dotnet-version: 10.0.x
+        env:
+          DOTNET_INSTALL_DIR: ${{ runner.temp }}/dotnet
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
       - if: failure()
@@ -48,7 +51,9 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5
         with:
-          global-json-file: global.json
+          dotnet-version: 10.0.x
+        env:
+          DOTNET_INSTALL_DIR: ${{ runner.temp }}/dotnet
       - run: dotnet test
 
   # The hosted runners have several SDKs. This image has only the newest SDK and its runtime.
@@ -89,7 +94,9 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5
         with:
-          global-json-file: global.json
+          dotnet-version: 10.0.x
+        env:
+          DOTNET_INSTALL_DIR: ${{ runner.temp }}/dotnet
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
         with:
@@ -114,7 +121,9 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-dotnet@v5
         with:
-          global-json-file: global.json
+          dotnet-version: 10.0.x
+        env:
+          DOTNET_INSTALL_DIR: ${{ runner.temp }}/dotnet
       - run: dotnet run -c Release --project PresenceTracker.Benchmarks -- scenarios --against "$(.ci/previous-release)"
 
   packages:
@@ -126,7 +135,9 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5
         with:
-          global-json-file: global.json
+          dotnet-version: 10.0.x
+        env:
+          DOTNET_INSTALL_DIR: ${{ runner.temp }}/dotnet
       - name: Check that the tag matches the version
         run: test "$GITHUB_REF_NAME" = "v$(dotnet msbuild PresenceTracker -getProperty:Version)"
       - run: dotnet pack -c Release -o artifacts/packages -p:ContinuousIntegrationBuild=true

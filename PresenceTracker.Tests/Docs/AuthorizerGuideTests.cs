@@ -1,5 +1,7 @@
 using System.Security.Claims;
+using Microsoft.AspNetCore.Authentication.Google;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;
 
 namespace PresenceTracker.Tests.Docs;
@@ -42,6 +44,27 @@ public sealed class AuthorizerGuideTests : WebServerTest
         await (await ConnectAsync(app, "ann")).JoinAsync(Room, "ann", new { name = "forged" });
 
         Assert.Equal("""{"name":"Ann Lee"}""", $"{Assert.Single(app.Tracker.List(Room)).Meta}");
+    }
+
+    [Fact]
+    public async Task The_Google_example_creates_the_name_and_picture_claims()
+    {
+        var app = await StartAsync(Example.InGuide("enrichment.md").Single(example => example.Text.Contains("AddGoogle")));
+        var google = app.Services.GetRequiredService<IOptionsMonitor<GoogleOptions>>().Get(GoogleDefaults.AuthenticationScheme);
+        var (profile, user) = (
+            new
+            {
+                sub = "1",
+                name = "Ann Lee",
+                picture = "https://images.example/ann",
+            },
+            new ClaimsIdentity()
+        );
+
+        foreach (var action in google.ClaimActions)
+            action.Run(JsonSerializer.SerializeToElement(profile), user, GoogleDefaults.AuthenticationScheme);
+
+        Assert.Equal((profile.name, profile.picture), (user.FindFirst("name")?.Value, user.FindFirst("picture")?.Value));
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using System.Xml.Linq;
 using Microsoft.Extensions.Configuration;
 using PresenceTracker.Host;
 using PresenceTracker.Host.Settings;
@@ -44,6 +45,39 @@ public sealed partial class PackagingTests
             2,
             Regex.Count(Repository.Read("packaging", "kubernetes.yaml"), $"presence-tracker:{Regex.Escape(HostProgram.Version)}\\b")
         );
+
+    [Fact]
+    public void Pods_that_wait_for_peers_do_not_block_the_drain_of_a_machine() =>
+        Assert.Matches(
+            @"(?s)kind: PodDisruptionBudget.*\n  unhealthyPodEvictionPolicy: AlwaysAllow\s",
+            Repository.Read("packaging", "kubernetes.yaml")
+        );
+
+    [Theory]
+    [InlineData("PresenceTracker")]
+    [InlineData("PresenceTracker.AkkaHosting")]
+    public void The_packages_accept_no_Akka_version_from_1_6(string project)
+    {
+        var versions = XDocument.Parse(Repository.Read("Directory.Packages.props")).Descendants("PackageVersion");
+        var referenced = Regex.Matches(Repository.Read(project, $"{project}.csproj"), @"PackageReference Include=""(Akka[\w.]*)");
+
+        Assert.NotEmpty(referenced);
+        Assert.All(referenced, name =>
+        {
+            var version = versions.Single(package => (string?)package.Attribute("Include") == name.Groups[1].Value);
+            Assert.Matches(@"^\[1\.5\.\d+,1\.6\.0\)$", (string?)version.Attribute("Version"));
+        });
+    }
+
+    /// <summary>Given <c>global.json</c>, setup-dotnet would install its minimum version, which has no security updates.</summary>
+    [Fact]
+    public void The_workflow_installs_the_latest_SDK_of_the_major_version_in_global_json()
+    {
+        var minimum = Version.Parse((string)JsonNode.Parse(Repository.Read("global.json"))!["sdk"]!["version"]!);
+        var steps = Regex.Matches(Repository.Read(".github", "workflows", "ci.yml"), @"actions/setup-dotnet@\S+\s+(?:with:\s+)?(\S+ \S+)");
+
+        Assert.Equal([$"dotnet-version: {minimum.ToString(2)}.x"], steps.Select(step => step.Groups[1].Value).Distinct());
+    }
 
     [Fact]
     public void The_image_starts_the_program()
