@@ -141,6 +141,8 @@ jobs:
       - name: Check that the tag matches the version
         run: test "$GITHUB_REF_NAME" = "v$(dotnet msbuild PresenceTracker -getProperty:Version)"
       - run: dotnet pack -c Release -o artifacts/packages -p:ContinuousIntegrationBuild=true
+      - run: npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git" repository.directory=clients/js
+        working-directory: clients/js
       - run: npm ci && npm pack --pack-destination ../../artifacts/packages
         working-directory: clients/js
       - uses: actions/upload-artifact@v7

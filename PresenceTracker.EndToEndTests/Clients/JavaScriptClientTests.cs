@@ -106,9 +106,8 @@ public sealed class JavaScriptClientTests
         );
         var package = Path.Combine(folder.FullName, "node_modules", "presence-tracker-client");
         var exports = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(package, "package.json")))!["exports"]!.AsObject();
-        Assert.All(exports.SelectMany(entry => entry.Value!.AsObject()), target =>
-            Assert.True(File.Exists(Path.Combine(package, (string)target.Value!)), $"{target.Value} is installed.")
-        );
+        var targets = exports.SelectMany(entry => entry.Value is JsonObject files ? files.Select(file => file.Value) : [entry.Value]);
+        Assert.All(targets, target => Assert.True(File.Exists(Path.Combine(package, (string)target!)), $"{target} is installed."));
         await ConsoleProcess.ExecuteAsync(
             "node",
             folder.Write(
