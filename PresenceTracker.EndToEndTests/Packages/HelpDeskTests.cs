@@ -100,7 +100,12 @@ public sealed class HelpDeskTests(PackageFolder packages, Chromium chromium) : I
     {
         var otherTab = await eve.Context.NewPageAsync();
         foreach (var path in (string[])["tickets/1", "tickets/1/edit"])
-            Assert.Equal(404, await eve.EvaluateAsync<int>("path => fetch(path).then(response => response.status)", path));
+        {
+            Assert.Equal(404, (await otherTab.GotoAsync($"{eve.Url}{path}"))!.Status);
+            await Expect(otherTab.Locator("h1")).ToHaveTextAsync("You cannot open this ticket");
+        }
+
+        await InspectAsync(otherTab, "help-desk-denied");
         await otherTab.GotoAsync($"{eve.Url}tickets/2");
         await bob.Locator("presence-avatars").EvaluateAsync("element => element.topic = 'ticket:2'");
         await bob.ShowsAvatarsAsync("Eve");

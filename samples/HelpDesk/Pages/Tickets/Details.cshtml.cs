@@ -2,24 +2,23 @@ using System.ComponentModel.DataAnnotations;
 using System.Security.Claims;
 using HelpDesk.Data;
 using Microsoft.AspNetCore.Mvc;
-using Microsoft.AspNetCore.Mvc.RazorPages;
 using Microsoft.EntityFrameworkCore;
 
 namespace HelpDesk.Pages.Tickets;
 
-public sealed class DetailsModel(AppDb db) : PageModel
+public sealed class DetailsModel(AppDb db) : TicketPage
 {
     public Ticket Ticket { get; private set; } = null!;
 
     [BindProperty, Required, StringLength(2000)]
     public string Reply { get; set; } = "";
 
-    public async Task<IActionResult> OnGetAsync(int id) => await TryLoadAsync(id) ? Page() : NotFound();
+    public async Task<IActionResult> OnGetAsync(int id) => await TryLoadAsync(id) ? Page() : Denied();
 
     public async Task<IActionResult> OnPostAsync(int id)
     {
         if (!await TryLoadAsync(id))
-            return NotFound();
+            return Denied();
         if (!ModelState.IsValid)
             return Page();
 

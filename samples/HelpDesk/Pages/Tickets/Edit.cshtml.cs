@@ -1,12 +1,11 @@
 using System.ComponentModel.DataAnnotations;
 using HelpDesk.Data;
 using Microsoft.AspNetCore.Mvc;
-using Microsoft.AspNetCore.Mvc.RazorPages;
 using Microsoft.EntityFrameworkCore;
 
 namespace HelpDesk.Pages.Tickets;
 
-public sealed class EditModel(AppDb db) : PageModel
+public sealed class EditModel(AppDb db) : TicketPage
 {
     [FromRoute]
     public int Id { get; set; }
@@ -23,7 +22,7 @@ public sealed class EditModel(AppDb db) : PageModel
     public async Task<IActionResult> OnGetAsync()
     {
         if (await db.TicketsOf(User).SingleOrDefaultAsync(ticket => ticket.Id == Id) is not { } found)
-            return NotFound();
+            return Denied();
 
         (Version, Title, Description) = (found.Version, found.Title, found.Description);
         return Page();
