@@ -28,9 +28,67 @@ public sealed class TicketPageTests(Chromium chromium) : IClassFixture<Chromium>
         var html = await bob.Locator("#source").TextContentAsync();
         await bob.GotoAsync("about:blank");
         await ann.ShowsAvatarsAsync("ann");
-        await bob.GotoAsync($"{browser.LinkOf(ann).Url}live/health/live");
+        await bob.GotoAsync($"{browser.LinkOf(ann).Url}live/health/live?name=bob");
         await bob.EvaluateAsync("html => document.body.replaceChildren(document.createRange().createContextualFragment(html))", html);
         await SeesBobAsync(ann, bob);
+    }
+
+    [BrowserFact]
+    public async Task With_the_shown_command_a_saved_copy_has_two_users_in_two_windows()
+    {
+        using var folder = new TestFolder();
+        await using var host = await HostNode.StartAsync("--path-base", "/live", "--allowed-origins", "file://,null");
+        var ticket = await chromium.NewPageAsync();
+        await ticket.GotoAsync($"{host.Url}live/ticket.html");
+        var options = $"--urls {host.Url.GetLeftPart(UriPartial.Authority)} --path-base /live --allowed-origins \"file://,null\"";
+        await Expect(ticket.Locator("#command")).ToHaveTextAsync($"dotnet run --project PresenceTracker.Host -- {options}");
+        var copy = new Uri(folder.Write("copy.html", (await ticket.Locator("#source").TextContentAsync())!));
+
+        var (first, second) = (await chromium.NewPageAsync(), await chromium.NewPageAsync());
+        await Task.WhenAll(first.GotoAsync($"{copy}"), second.GotoAsync($"{copy}"));
+
+        await Expect(first.Locator("presence-avatars").GetByLabel("guest")).ToHaveCountAsync(2);
+    }
+
+    [BrowserFact]
+    public async Task Neither_loading_nor_a_short_reconnect_moves_the_page()
+    {
+        // The 3 seconds of a short reconnect never end, so the result does not depend on the machine's speed.
+        const string Watch = """
+            moves = [];
+            new PerformanceObserver(list => moves.push(...list.getEntries().flatMap(shift => shift.sources)
+              .map(({ currentRect, previousRect }) => currentRect.y - previousRect.y).filter(Boolean))).observe({ type: "layout-shift" });
+            const start = setTimeout;
+            window.setTimeout = (action, delay) => start(action, delay === 3000 ? 1e9 : delay);
+            """;
+        await using var host = await HostNode.StartAsync();
+        await using var browser = new RemoteBrowser(chromium);
+        var page = await browser.OpenAsync($"{host.Url}ticket.html", prepare: opened => opened.AddInitScriptAsync(Watch));
+        await Expect(page.Locator("presence-status")).ToHaveTextAsync(["Online", "Offline"]);
+
+        browser.LinkOf(page).Partition();
+        await page.HasStateAsync("presence-avatars", "disconnected");
+        browser.LinkOf(page).Heal();
+        await page.HasStateAsync("presence-avatars", "active");
+
+        Assert.Equal("", await page.EvaluateAsync<string>("moves.join()"));
+    }
+
+    [BrowserFact]
+    public async Task The_first_page_and_the_ticket_show_the_same_status()
+    {
+        await using var host = await HostNode.StartAsync();
+        await using var browser = new RemoteBrowser(chromium);
+        var (ann, bob) = (await browser.OpenAsync($"{host.Url}ticket.html"), await browser.OpenAsync($"{host.Url}?name=bob"));
+
+        foreach (var status in (string[])["Busy", "Away", "Online"])
+        {
+            await bob.GetByText(status, new() { Exact = true }).ClickAsync();
+            await Expect(ann.Locator("presence-status")).ToHaveTextAsync(["Online", status]);
+        }
+
+        await Expect(bob.Locator("#people .state")).ToHaveTextAsync(["online", "online"]);
+        await Expect(bob.Locator("#people .extra")).ToHaveCountAsync(0);
     }
 
     [BrowserFact]

@@ -1,6 +1,7 @@
 // The activity since the page was opened, newest first. Keeps the last LINES_MAX lines.
 
 import { counted, element, nodeMark, painter, rate } from './painting.js';
+import { statusOf } from './status.js';
 
 const LINES_MAX = 100;
 const LINES_AT_ONCE_MAX = 25;
@@ -47,7 +48,8 @@ export class LogView {
 
     /** A change of the room, as the roster reports it. */
     change({ kind, key, meta }) {
-        const detail = kind === 'updated' && typeof meta.status === 'string' ? `is ${meta.status}` : WORDS[kind];
+        const status = statusOf(meta) ?? meta.status;
+        const detail = kind === 'updated' && typeof status === 'string' ? `is ${status}` : WORDS[kind];
         const at = meta.phx_node && kind !== 'updated' ? meta.phx_node : null;
         this.#recent.push(performance.now());
         this.#add({ kind, subject: key, text: detail, at });

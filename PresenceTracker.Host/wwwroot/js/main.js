@@ -9,6 +9,7 @@ import { show } from './painting.js';
 import { PeopleView } from './people-view.js';
 import { RoomStream } from './room-stream.js';
 import { Roster } from './roster.js';
+import { metaOfStatus } from './status.js';
 
 const POLL_GAP_MS = 1000;
 const UNAUTHORIZED = 401;
@@ -98,7 +99,7 @@ function watch(topic) {
 
 async function join(topic, name) {
     watch(topic);
-    const meta = { name, device: deviceName(navigator.userAgent), status: chosenStatus() };
+    const meta = { name, device: deviceName(navigator.userAgent), ...chosenStatus() };
 
     // Set before the node responds, to prevent a second join. The URL is unchanged until then, so a reload still joins.
     own = new OwnPresence(topic, name, meta, {
@@ -220,7 +221,7 @@ async function pollForever() {
     }
 }
 
-const chosenStatus = () => byId('status').querySelector('input:checked').value;
+const chosenStatus = () => metaOfStatus(byId('status').querySelector('input:checked').value);
 
 /** Without a name, the button switches to the room without joining it. */
 function showButton() {
@@ -255,7 +256,7 @@ byId('join').addEventListener('submit', event => {
 
 byId('join').addEventListener('input', showButton);
 byId('leave').addEventListener('click', () => attempt(leave).then(() => byId('name').focus()));
-byId('status').addEventListener('change', () => attempt(() => own?.update({ ...own.meta, status: chosenStatus() })));
+byId('status').addEventListener('change', () => attempt(() => own?.update({ ...own.meta, ...chosenStatus() })));
 
 // A hidden tab keeps its presence but closes its stream, because browsers allow only six connections per site.
 document.addEventListener('visibilitychange', () => {

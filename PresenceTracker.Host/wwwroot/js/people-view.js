@@ -2,12 +2,12 @@
 
 import { counted, element, nodeMark, number, painter } from './painting.js';
 import { nameOf } from './roster.js';
+import { statusFieldsOf, statusOf } from './status.js';
 
 const ROWS_MAX = 200;
 const METAS_MAX = 4;
 const EXTRA_CHARACTERS_MAX = 120;
 const PAINT_GAP_MS = 100;
-const STATUSES = ['online', 'busy', 'away'];
 const PROTOCOL_FIELDS = ['phx_ref', 'phx_ref_prev', 'phx_node'];
 
 const isMotionReduced = matchMedia('(prefers-reduced-motion: reduce)');
@@ -146,7 +146,7 @@ function personContent(key, metas, isOwn) {
 
 function metaContent(meta) {
     const line = element('li', 'meta');
-    const status = STATUSES.includes(meta.status) ? meta.status : null;
+    const status = statusOf(meta);
     if (status) {
         line.append(element('span', 'state', element('i', `dot ${status}`), status));
     }
@@ -155,7 +155,7 @@ function metaContent(meta) {
         line.append(element('span', 'device', meta.device));
     }
 
-    const extra = extraOf(meta, status);
+    const extra = extraOf(meta);
     if (extra) {
         line.append(element('code', 'extra', extra));
     }
@@ -168,8 +168,8 @@ function metaContent(meta) {
 }
 
 /** The fields of a meta that this page did not set, such as those of a backend. */
-function extraOf(meta, status) {
-    const known = ['name', 'device', ...PROTOCOL_FIELDS, ...(status ? ['status'] : [])];
+function extraOf(meta) {
+    const known = ['name', 'device', ...PROTOCOL_FIELDS, ...statusFieldsOf(meta)];
     const rest = Object.entries(meta).filter(([member]) => !known.includes(member));
     const text = rest.map(([member, value]) => `${member}: ${typeof value === 'string' ? value : JSON.stringify(value)}`).join(', ');
     return text.length > EXTRA_CHARACTERS_MAX ? `${text.slice(0, EXTRA_CHARACTERS_MAX)}…` : text;

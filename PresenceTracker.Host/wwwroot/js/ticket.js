@@ -5,6 +5,19 @@ import { apiKey, hubToken, negotiate, userOfToken } from './api.js';
 import { show } from './painting.js';
 
 const UNAUTHORIZED = 401;
+const SERVER_ERROR = 500;
+const DEFAULT_URL = 'http://127.0.0.1:5000';
+const IS_LOCAL = /^http:\/\/(localhost|127\.0\.0\.1)(:|$)/.test(location.origin);
+
+// The elements keep their drawing for this long during a reconnect.
+const OUTAGE_MS = 3000;
+
+const CHOOSE_USER = `<script>
+  // Each window is another user, unless its URL has ?name=ann.
+  const guest = "guest " + Math.random().toString(36).slice(2, 8);
+  document.querySelector("presence-avatars").user =
+    new URLSearchParams(location.search).get("name") || guest;
+</script>`;
 
 const byId = id => document.getElementById(id);
 const parameters = new URLSearchParams(location.search);
@@ -12,7 +25,7 @@ const room = parameters.get('room') || 'lobby';
 const name = parameters.get('name') || 'ann';
 const hasUserToken = userOfToken(apiKey.value) !== undefined;
 
-/** Returns a template, in which the elements are inert. Without a user, they join as the user of the token. */
+/** Returns a template, in which the elements are inert. Without a user, they join as the user of the token, or of a script. */
 function createTicket(user) {
     const ticket = byId('template').cloneNode(true);
     ticket.content.querySelectorAll('[topic]').forEach(element => element.setAttribute('topic', room));
@@ -32,14 +45,27 @@ function showSource(needsToken) {
         ? `<script type="module">\n  import { configure } from "${url}";\n`
             + '  configure({ getToken: async () => (await fetch("/presence-token")).text() });\n</script>'
         : `<script type="module"\n  src="${url}"></script>`;
-    const html = createTicket(needsToken ? undefined : name).innerHTML.replace(/ (join|anchored)=""/g, ' $1');
-    byId('source').textContent = `${script}\n${html}`;
+    const html = createTicket().innerHTML.replace(/ (join|anchored)=""/g, ' $1');
+    byId('source').textContent = `${script}\n${html}${needsToken ? '' : CHOOSE_USER}`;
+    byId('try-it').hidden = needsToken || !IS_LOCAL;
     byId('token-note').hidden = byId('api-key-field').hidden = !needsToken;
+}
+
+/** The command that starts a server at this page's address, for pages that are opened from a file. */
+function showCommand() {
+    const pathBase = new URL('.', location.href).pathname.slice(0, -1);
+    const options = [
+        location.origin.replace('localhost', '127.0.0.1') !== DEFAULT_URL && `--urls ${location.origin}`,
+        pathBase && `--path-base ${pathBase}`,
+        '--allowed-origins "file://,null"',
+    ];
+    byId('command').textContent = `dotnet run --project PresenceTracker.Host -- ${options.filter(Boolean).join(' ')}`;
 }
 
 const firstFailed = () => [...byId('ticket').querySelectorAll('[topic]')].find(element => element.error);
 
 let shownFailure;
+let outage;
 
 async function showProblem() {
     // Each element reports the same failure, so only the first report is handled.
@@ -50,7 +76,14 @@ async function showProblem() {
 
     // Only an ordinary request returns the node's reason for rejecting a connection.
     shownFailure = failure;
+    outage = failure && (outage ?? new Promise(resolve => setTimeout(resolve, OUTAGE_MS)));
     const error = failure && await negotiate().then(() => failure, cause => cause);
+
+    // A short reconnect is not worth a banner, which would move the page.
+    if (firstFailed()?.state === 'disconnected' && !(error?.status < SERVER_ERROR)) {
+        await outage;
+    }
+
     if (failure !== shownFailure) {
         return;
     }
@@ -85,6 +118,8 @@ byId('room').value = room;
 byId('name').value = name;
 byId('api-key').value = apiKey.value;
 showSource(apiKey.value !== '');
+showCommand();
 
 configure({ getToken: apiKey.value ? hubToken : undefined });
 byId('ticket').append(createTicket(hasUserToken ? undefined : name).content);
+document.querySelector('main').hidden = false;
