@@ -48,7 +48,13 @@ function bundleWithFallback(hooks, index) {
 /** One file with the client and SignalR, so that a page cannot mix releases. It ignores any other SignalR that the page has loaded. */
 function bundleElementsForPages() {
   const notice = `/*! PresenceTracker ${version}, Apache-2.0. Includes @microsoft/signalr, (c) .NET Foundation and Contributors, MIT. */`;
-  const options = { packages: "bundle", minify: true, define: { "globalThis.signalR": "undefined" } };
+
+  // A static import, because esbuild removes no unused code from a module that is imported dynamically.
+  const contents = `
+    import { HubConnectionBuilder, HttpTransportType, LogLevel } from "@microsoft/signalr";
+    export const loadSignalR = async () => ({ HubConnectionBuilder, HttpTransportType, LogLevel });`;
+  const setup = bundler => bundler.onLoad({ filter: /load-signalr\.ts$/ }, () => ({ contents }));
+  const options = { packages: "bundle", minify: true, define: { require: "undefined" }, plugins: [{ name: "bundled-signalr", setup }] };
   return bundle({ ...options, entryPoints: ["src/elements/script-tag.ts"], banner: { js: notice } });
 }
 

@@ -1,14 +1,7 @@
-import type * as SignalR from "@microsoft/signalr";
 import type { Log } from "../common/log.js";
 import { failedSockets } from "./credentials-check.js";
+import { loadSignalR } from "./load-signalr.js";
 import { interceptWaits, socketOption } from "./signalr-internals.js";
-
-/** A static import would break pages without a build step, which load SignalR as a global. */
-export const loadSignalR = async (): Promise<typeof SignalR> =>
-  (globalThis as { signalR?: typeof SignalR }).signalR ??
-  import("@microsoft/signalr").catch((cause: unknown) => {
-    throw new Error("Failed to load SignalR. Install @microsoft/signalr, or add a script tag for signalr.min.js.", { cause });
-  });
 
 /**
  * Builds a connection that skips negotiation, so that it needs no sticky sessions. SignalR cannot time out or cancel a WebSocket that is

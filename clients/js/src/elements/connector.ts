@@ -1,5 +1,4 @@
-import type * as SignalR from "@microsoft/signalr";
-import { loadSignalR } from "../connections/signalr.js";
+import { loadSignalR, type SignalRModule } from "../connections/load-signalr.js";
 import type { PresenceClient } from "../presence-client.js";
 import { createNegotiatingClient, createWebSocketClient } from "./own-client.js";
 import type { Settings } from "./settings.js";
@@ -15,7 +14,7 @@ export class Connector {
   #settings: Settings | undefined;
   #user: string | undefined;
   #pendingRenewals = 0;
-  #signalR: typeof SignalR | undefined;
+  #signalR: SignalRModule | undefined;
 
   constructor(observer: Observer) {
     this.#observer = observer;

@@ -1,6 +1,6 @@
-import type * as SignalR from "@microsoft/signalr";
 import type { TokenCallback } from "../common/types.js";
 import { withConnectTimeout } from "../connections/connect-timeout.js";
+import type { SignalRModule } from "../connections/load-signalr.js";
 import { PresenceClient } from "../presence-client.js";
 
 const ADVICE = "To use another transport where WebSockets are blocked, call configure({ negotiate: true }).";
@@ -13,7 +13,7 @@ export function createWebSocketClient(url: string, getToken: TokenCallback | und
 }
 
 /** The client takes over `accessTokenFactory`, and treats it like `getToken`. SignalR's own log would show the token. */
-export function createNegotiatingClient(signalR: typeof SignalR, url: string, getToken: TokenCallback | undefined): PresenceClient {
+export function createNegotiatingClient(signalR: SignalRModule, url: string, getToken: TokenCallback | undefined): PresenceClient {
   const options = withConnectTimeout(getToken && { accessTokenFactory: getToken as () => string });
   return new PresenceClient(new signalR.HubConnectionBuilder().withUrl(url, options).configureLogging(signalR.LogLevel.None).build());
 }
