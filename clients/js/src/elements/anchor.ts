@@ -1,5 +1,6 @@
 import { boxesOf, distanceTo, nearestCharacter } from "./characters.js";
-import { closest, contains, type ContentIndex, CONTROLS, type Entry, pathOf } from "./content-index.js";
+import { closest, contains, type ContentIndex, CONTROLS, type Entry, hasIdIn, pathOf } from "./content-index.js";
+import { MARKS_MAX, NEIGHBORS, type RowAnchor, Rows } from "./rows.js";
 
 const CLICKABLE = `${CONTROLS}, a`;
 const ROWS = "tr, li, dialog, [role=row]";
@@ -22,6 +23,12 @@ export type Anchor = [
   character: number, x: number, y: number,
 ];
 
+/** The members that `anchored` adds to a cursor's payload. Pages of 0.11 send no `row`, and accept only an `anchor` of this length. */
+export interface Anchors {
+  anchor: Anchor;
+  row?: RowAnchor | undefined;
+}
+
 /** Where an anchor points in this page's viewport. */
 export interface Located {
   element: Entry;
@@ -32,12 +39,22 @@ export interface Located {
 /** The boxes that clip each element. Cursors share most of their ancestors, so these are measured once per frame. */
 export type Clips = Map<Entry, DOMRect[]>;
 
-export const isAnchor = (value: unknown): value is Anchor =>
-  Array.isArray(value) && value.length === 9 && value.every(item => Number.isInteger(item) && item >= 0)
-  && Math.max(value[7], value[8]) <= SCALE;
+const areIntegers = (value: unknown, min: number, max = min): boolean =>
+  Array.isArray(value) && value.length >= min && value.length <= max && value.every(item => Number.isInteger(item) && item >= 0);
+
+/** Checks what another user has sent. */
+export const areValid = ({ anchor, row }: Anchors): boolean =>
+  areIntegers(anchor, 9) && Math.max(anchor[7], anchor[8]) <= SCALE && (row === undefined
+    || (Array.isArray(row) && row.length === 3
+      && areIntegers(row[0], 4) && areIntegers(row[1], NEIGHBORS.length) && areIntegers(row[2], 1, MARKS_MAX)));
+
+// What is known about one state of a page, which lasts a few seconds at most. A pointer stays on its target for many frames.
+const caches = new WeakMap<Entry[], { rows?: Rows; targets: Map<string, Entry | undefined> }>();
+const cacheOf = ({ entries }: ContentIndex) => caches.get(entries) ?? caches.set(entries, { targets: new Map() }).get(entries)!;
+const rowsOf = (index: ContentIndex): Rows => (cacheOf(index).rows ??= index.budget.spend(() => new Rows(index.entries)));
 
 /** Describes what is at a point of the viewport. */
-export function anchorAt(index: ContentIndex, x: number, y: number): Anchor {
+export function anchorAt(index: ContentIndex, x: number, y: number): Anchors {
   index.refresh(true);
   const element = index.at(x, y) ?? index.entries[0]!;
   const target = textNear(index, element, x, y) ?? element;
@@ -49,22 +66,24 @@ export function anchorAt(index: ContentIndex, x: number, y: number): Anchor {
   const [landmark, scope] = findLandmark(index, row ?? target);
   const equals = index.find(target.checksum);
   const inScope = index.findIn(scope, target.checksum);
-  return [
-    target.checksum, landmark.checksum, pathOf(landmark).indexOf(scope), Number(scope === row || inScope.length < equals.length),
+  const needsLandmark = (scope === row && !hasIdIn(row, target)) || inScope.length < equals.length;
+  const anchor: Anchor = [
+    target.checksum, landmark.checksum, pathOf(landmark).indexOf(scope), Number(needsLandmark),
     inScope.indexOf(target), inScope.length, character, toScale((x - left) / width), toScale((y - top) / height),
   ];
+  return { anchor, row: rowsOf(index).anchorOf(target) };
 }
 
 /** Undefined if the anchor's target is missing, ambiguous, hidden, or scrolled out of its container. */
-export function locate(index: ContentIndex, anchor: Anchor, clips: Clips): Located | undefined {
+export function locate(index: ContentIndex, anchors: Anchors, clips: Clips): Located | undefined {
   index.refresh();
-  let target = findTarget(index, anchor);
+  let target = findTarget(index, anchors);
   if (target && !target.node.isConnected) {
     index.refresh(true);
-    target = findTarget(index, anchor);
+    target = findTarget(index, anchors);
   }
 
-  const [, , , , , , character, x, y] = anchor;
+  const [, , , , , , character, x, y] = anchors.anchor;
   const box = target && boxOf(target, character);
   if (!target || !box) {
     return undefined;
@@ -111,7 +130,16 @@ function findLandmark(index: ContentIndex, from: Entry): [landmark: Entry, scope
   return [index.entries[0]!, index.entries[0]!];
 }
 
-function findTarget(index: ContentIndex, [target, landmark, levels, needsLandmark, ordinal, count]: Anchor): Entry | undefined {
+function findTarget(index: ContentIndex, { anchor, row }: Anchors): Entry | undefined {
+  const [{ targets }, id] = [cacheOf(index), `${anchor.slice(0, 6)} ${row}`];
+  if (!targets.has(id)) {
+    targets.set(id, row ? rowsOf(index).find(row, () => findByLandmark(index, anchor)) : findByLandmark(index, anchor));
+  }
+
+  return targets.get(id);
+}
+
+function findByLandmark(index: ContentIndex, [target, landmark, levels, needsLandmark, ordinal, count]: Anchor): Entry | undefined {
   const [equals, landmarks] = [index.find(target), index.find(landmark).slice(0, LANDMARKS_MAX)];
   const scopes = [...new Set(landmarks.flatMap(entry => pathOf(entry)[levels] ?? []))];
   const inScope = landmarks.length > 0 || needsLandmark ? scopes.flatMap(scope => index.findIn(scope, target)) : equals;

@@ -1,4 +1,4 @@
-import type { Anchor } from "./anchor.js";
+import type { Anchors } from "./anchor.js";
 import { type Position, REPEAT_MS } from "./cursor-sender.js";
 import { createPart, setText } from "./dom.js";
 import type { ElementUser } from "./types.js";
@@ -25,8 +25,8 @@ export const CURSOR_STYLES = `
   }
   @media (prefers-reduced-motion: no-preference) { .cursor, .name { transition: translate var(--glide) linear } }`;
 
-/** The payload of a cursor message. Pages without `anchored` use only its position. */
-export type Pointer = Position & { anchor?: Anchor | undefined };
+/** A received cursor message. Pages without `anchored` use only its position. */
+export type Pointer = Position & { anchors?: Anchors | undefined };
 
 /** Another user's pointer in `presence-cursors`. */
 export class Cursor {

@@ -1,6 +1,6 @@
 import { coalesce } from "../common/coalesce.js";
 import type { TopicMessage } from "../common/types.js";
-import { anchorAt, type Clips, isAnchor, isCovered, locate } from "./anchor.js";
+import { anchorAt, type Anchors, areValid, type Clips, isCovered, locate } from "./anchor.js";
 import { isSet, readFlag } from "./attributes.js";
 import { ContentIndex } from "./content-index.js";
 import { Cursor, CURSOR_STYLES, EXPIRE_MS, type Pointer } from "./cursor.js";
@@ -123,9 +123,9 @@ export class PresenceCursorsElement extends TopicElement {
       return;
     }
 
-    const anchor = this.anchored ? (payload as { anchor?: unknown } | null)?.anchor : undefined;
-    if (isPosition(payload) && (anchor === undefined || isAnchor(anchor))) {
-      const pointer = { x: payload.x, y: payload.y, anchor, receivedAt: performance.now() };
+    const anchors = this.anchored && (payload as Partial<Anchors> | null)?.anchor !== undefined ? (payload as Anchors) : undefined;
+    if (isPosition(payload) && (!anchors || areValid(anchors))) {
+      const pointer = { x: payload.x, y: payload.y, anchors, receivedAt: performance.now() };
       this.#room?.positions.set(sender, pointer);
       this.#move(sender, pointer);
     } else {
@@ -158,7 +158,7 @@ export class PresenceCursorsElement extends TopicElement {
     const cursor = this.#cursors.get(key) ?? new Cursor(page.scheduleUpdate);
     this.#cursors.set(key, cursor);
     cursor.receive(pointer);
-    if (pointer.anchor) {
+    if (pointer.anchors) {
       this.#followAnchors();
     } else {
       cursor.moveTo(pointer);
@@ -169,13 +169,13 @@ export class PresenceCursorsElement extends TopicElement {
 
   /** Measures all before it moves any, so that the browser lays the page out only once. The cursors take turns at hit tests. */
   #placeAnchoredCursors(): void {
-    const cursors = [...this.#cursors.values()].filter(cursor => cursor.pointer?.anchor).sort((a, b) => a.hitTest.at - b.hitTest.at);
+    const cursors = [...this.#cursors.values()].filter(cursor => cursor.pointer?.anchors).sort((a, b) => a.hitTest.at - b.hitTest.at);
     clearTimeout(this.#followTimer);
     if (cursors.length > 0 && this.isConnected) {
       const box = this.#layer.getBoundingClientRect();
       const clips: Clips = new Map();
       const positions = cursors.map(cursor => {
-        const point = locate(this.#content, cursor.pointer!.anchor!, clips);
+        const point = locate(this.#content, cursor.pointer!.anchors!, clips);
         if (point && this.#hitTests.isAvailable) {
           this.#hitTests.spend(() => (cursor.hitTest = { isCovered: isCovered(this.#content, point), at: performance.now() }));
         }
@@ -192,8 +192,8 @@ export class PresenceCursorsElement extends TopicElement {
     return new CursorSender(async position => {
       if (position ? this.join && this.#isListed && this.state !== "invalid" : isShown) {
         isShown = position !== null;
-        const anchor = position && this.anchored && this.#pointer && anchorAt(this.#content, this.#pointer.clientX, this.#pointer.clientY);
-        await page.send(topic, MESSAGE, anchor ? { ...position, anchor } : position);
+        const anchors = position && this.anchored && this.#pointer && anchorAt(this.#content, this.#pointer.clientX, this.#pointer.clientY);
+        await page.send(topic, MESSAGE, anchors ? { ...position, ...anchors } : position);
       }
     });
   }

@@ -14,12 +14,13 @@ export class TimeBudget {
     return performance.now() >= this.#resumesAt;
   }
 
-  spend(work: () => void): void {
+  spend<T>(work: () => T): T {
     const start = performance.now();
-    work();
+    const result = work();
 
     // Capped, because the browser can have been paused during the work.
     const resumesAt = Math.max(this.#resumesAt, start - BURST_MS) + (performance.now() - start) / this.#share;
     this.#resumesAt = Math.min(resumesAt, start + WAIT_MAX_MS);
+    return result;
   }
 }
