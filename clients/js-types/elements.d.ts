@@ -28,6 +28,11 @@ type TopicProps = CommonProps & {
     meta?: object | string | undefined;
     "idle-after"?: number | string | undefined;
 };
+type AvatarsProps = TopicProps & {
+    max?: number | string;
+    "exclude-self"?: boolean;
+    overflow?: "list" | "count" | undefined;
+};
 declare module "react" {
     interface HTMLAttributes<T> {
     }
@@ -36,10 +41,7 @@ declare module "react" {
     type PresenceElementProps<T> = HTMLAttributes<T> & RefAttributes<T>;
     namespace JSX {
         interface IntrinsicElements {
-            "presence-avatars": PresenceElementProps<PresenceAvatarsElement> & TopicProps & {
-                max?: number | string;
-                "exclude-self"?: boolean;
-            };
+            "presence-avatars": PresenceElementProps<PresenceAvatarsElement> & AvatarsProps;
             "presence-cursors": PresenceElementProps<PresenceCursorsElement> & TopicProps & {
                 anchored?: boolean | undefined;
             };

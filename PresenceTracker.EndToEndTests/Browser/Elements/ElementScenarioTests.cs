@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using PresenceTracker.EndToEndTests.Clients;
 
 namespace PresenceTracker.EndToEndTests.Browser.Elements;
 
@@ -42,11 +43,18 @@ public sealed class ElementScenarioTests(Chromium chromium, Firefox firefox, Web
     [MemberData(nameof(Scenarios))]
     public Task In_WebKit(string scenario) => RunAsync(scenario, webKit.EvaluateAsync);
 
-    private static async Task<IResult> ReadPreviousElementsAsync()
+    private static async Task<IResult> ReadReleasedScriptAsync(string version, string file)
     {
         using var folder = new TestFolder();
         await Releases.ExtractClientsAsync(folder.FullName);
-        return Results.Text(await File.ReadAllTextAsync(Path.Combine(folder.FullName, Releases.Previous, "elements.js")), JavaScript);
+        return Results.Text(await File.ReadAllTextAsync(Path.Combine(folder.FullName, version, file)), JavaScript);
+    }
+
+    private static async Task<IResult> ReadGridAsync()
+    {
+        await ThirdPartyClients.InstalledAsync();
+        var path = Path.Combine(ThirdPartyClients.Folder, "node_modules/ag-grid-community/dist/ag-grid-community.min.js");
+        return Results.File(path, JavaScript);
     }
 
     private async Task RunAsync(string scenario, Func<Uri, string, Task<string>> evaluate)
@@ -56,7 +64,8 @@ public sealed class ElementScenarioTests(Chromium chromium, Firefox firefox, Web
             ElementPages.ServeScripts(app);
             app.MapGet("/", () => Results.Text(Page, "text/html"));
             app.MapGet("/scenarios/{file}", (string file) => Results.File(Path.Combine(Folder, file), JavaScript));
-            app.MapGet("/previous/elements.js", ReadPreviousElementsAsync);
+            app.MapGet("/releases/{version}/{file}", ReadReleasedScriptAsync);
+            app.MapGet("/ag-grid.js", ReadGridAsync);
             app.MapGet("/picture.svg", () =>
                 Results.Text(Repository.Read("PresenceTracker.Host", "wwwroot", "favicon.svg"), "image/svg+xml")
             );

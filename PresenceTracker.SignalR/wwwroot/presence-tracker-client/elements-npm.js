@@ -153,7 +153,7 @@ function openView(client, request) {
 function updateView(view, requests) {
   const request = requests[0];
   const names = requests.flatMap((each) => each.kind === "page" ? [] : each.names);
-  view.setOptional(requests.every((each) => each.isOptional));
+  view.setOptional?.(requests.every((each) => each.isOptional));
   if (request.kind === "page") {
     view.setRange(request.range);
   } else if (request.kind === "keys") {
@@ -289,7 +289,7 @@ var SharedTopic = class {
   #hooks = [];
   #users = LOADING.users;
   #isDenied = false;
-  constructor({ topics, internalLog: log }, { topic: name, mode }, notify) {
+  constructor({ topics, internalLog: log }, { topic: name, mode, explain: explain2 }, notify) {
     const topic = this.#topic = topics.getOrAdd(name);
     this.#log = log;
     this.#notify = notify;
@@ -299,8 +299,9 @@ var SharedTopic = class {
       {
         synced: () => this.#synced(),
         statusChanged: () => {
-          log.failure(`The subscription to ${JSON.stringify(name)}`, this.#request.error, { isObserved: false });
-          this.#isDenied = this.#request.error !== void 0 && !topic.serves(this.#request);
+          const { error } = this.#request;
+          log.failure(`The subscription to ${JSON.stringify(name)}`, explain2?.(error) ?? error, { isObserved: false });
+          this.#isDenied = error !== void 0 && !topic.serves(this.#request);
           this.#publish();
         },
         message: (message) => this.#hooks.forEach((hook) => log.guard(() => hook.onMessage?.(message))),
@@ -787,11 +788,13 @@ var IdleWatchers = class {
 };
 
 // src/elements/reader.ts
-import { RefusedError } from "./index.js";
+import { MISSING_KEY, RefusedError } from "./index.js";
 import { PREVIEW_MAX } from "./index.js";
 import { policyOf as policyOf2 } from "./index.js";
 var NEXT_USERS = 20;
 var NEXT_PAGES_MAX = 10;
+var NO_USER = 'Cannot join without a user. Sign in, or set the user attribute, as in user="ann". On <presence-status>, set viewer.';
+var explain = (error) => error && MISSING_KEY.test(error.message) ? new RefusedError(NO_USER, { code: error.code }) : error;
 var Reader = class Reader {
   requestIds;
   isLoading = false;
@@ -805,7 +808,8 @@ var Reader = class Reader {
     this.#user = user;
   }
   join(topic, meta) {
-    this.#topic({ topic, mode: "track", key: this.#user, metaJson: JSON.stringify(meta) });
+    this.#topic({ topic, mode: "track", key: this.#user, metaJson: JSON.stringify(meta), explain });
+    this.error = explain(this.error);
   }
   listen(topic) {
     this.#topic({ topic, mode: "listen", onMessage: (message) => this.#connection.observer.received(topic, message) });
@@ -1145,7 +1149,7 @@ function mergeMetas(memberships, watchers) {
   for (const { topic, join, idleAfterSeconds } of memberships) {
     if (join && idleAfterSeconds) {
       const meta = metas.get(topic);
-      metas.set(topic, { ...meta, idle: watchers.isIdleAfter(idleAfterSeconds) || Boolean(meta?.idle) });
+      metas.set(topic, { ...meta, idle: watchers.isIdleAfter(idleAfterSeconds) || meta?.idle === true });
     }
   }
   return metas;
@@ -1160,16 +1164,24 @@ var AVATAR_STYLES = `
   .face {
     display: flex; align-items: center; justify-content: center; width: var(--size); height: var(--size); overflow: hidden;
     border-radius: inherit; background: var(--presence-user-color); color: #fff; forced-color-adjust: none;
+    --seam: initial; --top: initial; --bottom: initial; mask: var(--seam);
+    --gap: #0000 calc(var(--size) * .156 + 1.5px), #000 calc(var(--size) * .156 + 2.25px);
   }
   img { width: 100%; height: 100%; object-fit: cover }
   [part~=away] .face { background: color-mix(in srgb, var(--presence-user-color) 22%, #0000); color: inherit; forced-color-adjust: auto }
   [part~=away] img { opacity: .45 }
   .activity, .status {
-    position: absolute; inset-inline-start: 0; width: var(--mark); height: var(--mark); border: 1.5px solid #fff; border-radius: 50%;
-    forced-color-adjust: none;
+    --mark: calc(var(--size) * .3125); position: absolute; left: calc(50% - var(--mark) / 2); width: var(--mark); height: var(--mark);
+    border-radius: 50%; forced-color-adjust: none;
   }
-  .activity { --mark: calc(var(--size) * .34); bottom: -2%; background: var(--presence-activity-color, #f59e0b) }
-  .status { --mark: calc(var(--size) * .3); box-sizing: content-box; top: -4%; inset-inline-start: -2%; background: #fff }
+  .activity { bottom: -6%; background: var(--presence-activity-color, #f59e0b) }
+  .status { top: -6% }
+  .has-status .face { --top: radial-gradient(circle at 50% 9.6%, var(--gap)) }
+  .has-activity .face { --bottom: radial-gradient(circle at 50% 90.4%, var(--gap)) }
+  :is(.has-status, .has-activity) .face {
+    --all: linear-gradient(#000 0 0); mask: var(--seam, var(--all)), var(--top, var(--all)), var(--bottom, var(--all));
+    mask-composite: intersect;
+  }
   ${STATUS_SHAPES}`;
 function describeActivity({ name, activities }, locale) {
   const describe = ([shownName]) => page.settings.strings.activity(shownName, formatList(activities, locale));
@@ -1194,6 +1206,7 @@ var Avatar = class {
     });
     this.#status.className = `status ${status ?? ""}`;
     this.#status.hidden = !status;
+    this.element.className = `avatar${status ? " has-status" : ""}${activities.length > 0 ? " has-activity" : ""}`;
     this.element.style.setProperty("--presence-user-color", color);
     this.#badge.hidden = activities.length === 0;
     setText(this.#initials, initialsOf(name, locale));
@@ -1214,6 +1227,36 @@ var Avatar = class {
     }
   }
 };
+
+// src/elements/line-fit.ts
+import { coalesce as coalesce3 } from "./index.js";
+var lines = /* @__PURE__ */ new Set();
+var resizes;
+var fitLines = coalesce3(() => {
+  const toggle = (some, isTight) => some.forEach((line) => line.classList.toggle("tight", isTight));
+  toggle([...lines], false);
+  const before = new Map([...lines].map((line) => [line, countOverflows(line)]));
+  const overflowing = [...lines].filter((line) => before.get(line));
+  toggle(overflowing, true);
+  toggle(overflowing.filter((line) => countOverflows(line) >= before.get(line)), false);
+}, (run) => requestAnimationFrame(run));
+function fitLine(line, isShown2) {
+  if (isShown2 && !lines.has(line) && typeof ResizeObserver !== "undefined") {
+    lines.add(line);
+    (resizes ??= new ResizeObserver(fitLines)).observe(line);
+    addEventListener("resize", fitLines);
+    fitLines();
+  } else if (!isShown2 && lines.delete(line)) {
+    resizes.unobserve(line);
+  }
+}
+function countOverflows(line) {
+  const boxes = [];
+  for (let element = line.lastElementChild; element; element = element.parentElement ?? element.parentNode.host) {
+    boxes.push(...Array.from(element.getClientRects()));
+  }
+  return boxes.slice(1).filter(({ left, right }, index) => boxes[index].left < left - 1 || boxes[index].right > right + 1).length;
+}
 
 // src/elements/more-button.ts
 var MoreButton = class {
@@ -1330,9 +1373,9 @@ function toElementUser(user) {
 var activitiesOf = (user) => [...new Set(valuesOf(user, "activity").map(toLabel))].filter(isText).sort();
 var valuesOf = (user, field) => isText(user[field]) ? [user[field]] : user.metas.map((meta) => meta[field]).filter(isText);
 function statusOf(user) {
-  const isBusy = user.doNotDisturb ?? user.metas.some((meta) => meta.doNotDisturb);
-  const isAway = user.idle ?? (user.metas.length > 0 && user.metas.every((meta) => meta.idle));
-  return isBusy ? "busy" : isAway ? "away" : void 0;
+  const flagsOf = (field) => (typeof user[field] === "boolean" ? [user] : user.metas).map((source) => source[field] === true);
+  const idle = flagsOf("idle");
+  return flagsOf("doNotDisturb").includes(true) ? "busy" : idle.length > 0 && idle.every(Boolean) ? "away" : void 0;
 }
 var isText = (value) => typeof value === "string" && value.trim() !== "";
 var toLabel = (text) => /^.{0,100}/u.exec(text.replace(/\p{Bidi_Control}/gu, "").replace(/\s+/g, " ").trim())[0];
@@ -1433,7 +1476,7 @@ var Tooltip = class {
 };
 
 // src/elements/presence-element.ts
-import { coalesce as coalesce3 } from "./index.js";
+import { coalesce as coalesce4 } from "./index.js";
 
 // src/elements/drawing-hold.ts
 var HOLD_MS = 3e3;
@@ -1468,7 +1511,7 @@ var DrawingHold = class {
 
 // src/elements/presence-element.ts
 var LOADING2 = { state: "loading", error: void 0, users: [], count: 0 };
-var ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "idle-after", "max", "exclude-self", "for", "viewer", "anchored"];
+var ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "idle-after", "max", "exclude-self", "overflow", "for", "viewer", "anchored"];
 var STYLES = ":host([hidden]) { display: none } * { box-sizing: border-box }";
 var Base = globalThis.HTMLElement ?? Object;
 var PresenceElement = class extends Base {
@@ -1544,7 +1587,7 @@ var PresenceElement = class extends Base {
     }
   }
   // In a microtask, because a framework sets attributes one by one, and a morph moves an element by removing it.
-  #register = coalesce3(() => {
+  #register = coalesce4(() => {
     if (!this.isConnected) {
       page.remove(this);
       this.#show(LOADING2);
@@ -1650,10 +1693,13 @@ var TopicElement = class extends PresenceElement {
 // src/elements/user-list.ts
 import { layOut, ScrollFollower } from "./index.js";
 var ROW_PX = 44;
+var HEIGHT_PX = 330;
+var ROWS_MIN = 3;
 var listsOpened = 0;
 var USER_LIST_STYLES = `
   .popup {
-    --size: 32px; width: 260px; max-height: min(330px, 50vh - 24px); padding: 0; overflow: hidden auto; overscroll-behavior: contain;
+    --size: 32px; --rest: 100vh; width: 260px; max-height: min(${HEIGHT_PX}px, var(--rest), 50vh - 24px); padding: 0;
+    overflow: hidden auto; overscroll-behavior: contain;
     border: 1px solid #8886; border-radius: 8px; background: Canvas; color: CanvasText; box-shadow: 0 4px 16px #0003;
     font-size: 14px; font-weight: 400; text-align: start; cursor: default; outline-offset: -1px;
   }
@@ -1685,8 +1731,11 @@ var UserList = class {
   #range;
   // A hub can allow offsets but not anchors. The list then scrolls without them.
   #anchorError;
-  /** @param first Shown until the server's rows arrive, and instead of them if it rejects the query. */
-  constructor(button, first, locale, closed) {
+  /**
+   * @param first Shown until the server's rows arrive, and instead of them if it rejects the query.
+   * @param firstRow The index at which a list opens if it is too long to show at once.
+   */
+  constructor(button, first, firstRow, locale, closed) {
     this.#button = button;
     this.#closed = closed;
     button.getRootNode().appendChild(this.#popup);
@@ -1697,6 +1746,11 @@ var UserList = class {
     addEventListener("keydown", this.#closeOnEscape, options);
     this.#popup.addEventListener("click", consume);
     this.#useFirst(first);
+    if (first.count * ROW_PX > HEIGHT_PX) {
+      this.#popup.style.setProperty("--rest", `${Math.max(first.count - firstRow, ROWS_MIN) * ROW_PX + 2}px`);
+    }
+    this.render(locale);
+    this.#popup.scrollTop = firstRow * ROW_PX;
     this.render(locale);
     this.#follower.start();
     this.#popup.focus({ preventScroll: true });
@@ -1780,21 +1834,20 @@ var ONE_LINE_MAX = 10;
 var STYLES2 = `
   :host { display: inline-flex; vertical-align: middle; max-width: 100% }
   [hidden] { display: none }
-  .frame { display: flex; min-width: 0 }
   .list {
     --size: var(--presence-size, 32px); --overlap: var(--presence-overlap, calc(var(--size) / 7)); --next: calc(150% - var(--overlap));
-    display: flex; flex-wrap: wrap; row-gap: 2px; min-height: var(--size); padding-inline-end: var(--overlap);
-    width: max-content; max-width: calc(100vw - 2rem); font-style: normal; font-weight: 600; line-height: 1; letter-spacing: 0;
+    display: flex; row-gap: 2px; min-width: 0; min-height: var(--size); padding-inline-end: var(--overlap);
+    font-style: normal; font-weight: 600; line-height: 1; letter-spacing: 0;
     white-space: nowrap; cursor: default; -webkit-user-select: none; user-select: none;
   }
-  .list.long { width: auto }
+  .long, .tight { flex-wrap: wrap }
   .list:dir(rtl) { --next: calc(var(--overlap) - 50%) }
   .avatar, .more {
     position: relative; display: grid; place-items: center; min-width: var(--size); height: var(--size); border-radius: var(--size);
   }
-  .list > * { margin-inline-end: calc(-1 * var(--overlap)) }
+  .list > * { flex: none; margin-inline-end: calc(-1 * var(--overlap)) }
   .list > :not(:last-child, .line-end, :focus-visible) .face {
-    mask: radial-gradient(circle at var(--next) 50%, #0000 calc(var(--size) / 2 + 1.5px), #000 calc(var(--size) / 2 + 2.25px));
+    --seam: radial-gradient(circle at var(--next) 50%, #0000 calc(var(--size) / 2 + 1.5px), #000 calc(var(--size) / 2 + 2.25px));
   }
   .list > :not(:last-child, .line-end) .initials { margin-inline-end: calc(var(--overlap) * .8) }
   .initials, .count { font-size: calc(var(--size) * .375); unicode-bidi: plaintext }
@@ -1811,14 +1864,12 @@ var PresenceAvatarsElement = class extends TopicElement {
   #resizes = typeof ResizeObserver === "undefined" ? void 0 : new ResizeObserver(() => this.#markLineEnds());
   #avatars = /* @__PURE__ */ new Map();
   #userList;
-  // The users with an avatar, and the next ones. Undefined if the server allows only the former.
+  // The users with an avatar, and the next ones. Undefined if the page or the server allows only the former.
   #known;
   #activeInRest = [];
   constructor() {
-    super(STYLES2, "max", "exclude-self");
-    const frame = Object.assign(document.createElement("span"), { className: "frame" });
-    frame.append(this.#list);
-    this.root.append(frame, this.#tooltip.element);
+    super(STYLES2, "max", "exclude-self", "overflow");
+    this.root.append(this.#list, this.#tooltip.element);
   }
   /** The number of avatars to show, from 1 to 100. Default: 5. */
   get max() {
@@ -1834,6 +1885,13 @@ var PresenceAvatarsElement = class extends TopicElement {
   set excludeSelf(value) {
     this.reflect("exclude-self", value);
   }
+  /** `list` makes "+12" a button that opens the list of everyone. With `count`, it is plain text. Default: `list`. */
+  get overflow() {
+    return this.getAttribute("overflow") === "count" ? "count" : "list";
+  }
+  set overflow(value) {
+    this.reflect("overflow", value);
+  }
   /** The browser hides a popover whose element is moved. @internal */
   disconnectedCallback() {
     super.disconnectedCallback();
@@ -1843,6 +1901,9 @@ var PresenceAvatarsElement = class extends TopicElement {
   readAttributes() {
     readInteger(this, "max", AVATARS_MAX);
     readFlag(this, "exclude-self");
+    if ((this.getAttribute("overflow") || "list") !== this.overflow) {
+      throw invalidAttribute(this, "overflow", '"list" or "count"');
+    }
     return super.readAttributes();
   }
   /** @internal */
@@ -1853,7 +1914,8 @@ var PresenceAvatarsElement = class extends TopicElement {
     const self = excludeSelf ? reader.ownKey(topic, users) : void 0;
     const others = users.filter((user) => user.key !== self);
     const isSelfCounted = others.length < users.length || self && join && count > users.length && reader.find(topic, self) !== null;
-    const known = count > users.length && !this.hidden ? reader.withNextUsers(topic, users) : users;
+    const hasNext = count > users.length && !this.hidden;
+    const known = this.overflow === "count" ? void 0 : hasNext ? reader.withNextUsers(topic, users) : users;
     const rest = known?.filter((user) => user.key !== self).slice(max) ?? [];
     this.#known = known && { users: known, count };
     this.#activeInRest = rest.filter((user) => activitiesOf(user).length > 0).slice(0, ACTIVITIES_MAX).map(toElementUser);
@@ -1874,6 +1936,7 @@ var PresenceAvatarsElement = class extends TopicElement {
     const more = rest > 0 ? [this.#more.update(rest, this.#activeInRest, this.#known !== void 0, locale)] : [];
     this.#focus.update(() => setChildren(this.#list, [...this.#avatars.values(), ...more].map((child) => child.element)));
     this.#list.classList.toggle("long", users.length > ONE_LINE_MAX);
+    fitLine(this.#list, count > 1);
     setAttributes(this.#list, { "aria-label": count > 0 ? page.settings.strings.avatars : void 0 });
     this.#tooltip.refresh();
     this.#userList?.render(locale);
@@ -1886,7 +1949,8 @@ var PresenceAvatarsElement = class extends TopicElement {
     if (this.#userList) {
       this.#userList.close();
     } else if (this.#known) {
-      this.#userList = new UserList(this.#more.element, this.#known, localeOf(this), () => this.#userList = void 0);
+      const firstRow = this.#known.users.findIndex(({ key }) => key === this.users.at(-1)?.key) + 1;
+      this.#userList = new UserList(this.#more.element, this.#known, firstRow, localeOf(this), () => this.#userList = void 0);
       this.#tooltip.refresh();
     }
   }
@@ -1898,7 +1962,7 @@ var PresenceAvatarsElement = class extends TopicElement {
 };
 
 // src/elements/cursors.ts
-import { coalesce as coalesce4 } from "./index.js";
+import { coalesce as coalesce5 } from "./index.js";
 
 // src/elements/characters.ts
 var cache = /* @__PURE__ */ new WeakMap();
@@ -1947,29 +2011,33 @@ var TimeBudget = class {
   }
   spend(work) {
     const start = performance.now();
-    work();
+    const result = work();
     const resumesAt = Math.max(this.#resumesAt, start - BURST_MS) + (performance.now() - start) / this.#share;
     this.#resumesAt = Math.min(resumesAt, start + WAIT_MAX_MS);
+    return result;
   }
 };
 
 // src/elements/content-index.ts
 var BUTTONS = "button, [role=button], input:is([type=button], [type=submit], [type=reset])";
 var CONTROLS = `${BUTTONS}, input, select, textarea`;
+var CONTROL_TAGS = /* @__PURE__ */ new Set(["button", "input", "select", "textarea"]);
 var OPAQUE = /^(canvas|img|svg|video|script|style|noscript|presence-(avatars|status|typing))$/;
 var LABELS = ["name", "aria-label", "alt", "placeholder", "title"];
 var RECORD = "data-presence-anchor";
+var [ELEMENT_NODE, TEXT_NODE] = [1, 3];
 var AGE_MAX_MS = 5e3;
-var contains = (outer, { start }) => !!outer && outer.start <= start && start < outer.end;
+var contains = (outer, inner) => !!inner && outer.start <= inner.start && inner.start < outer.end;
 var pathOf = (entry) => entry ? [entry, ...pathOf(entry.parent)] : [];
 var closest = (entry, selector) => pathOf(entry).find(({ node }) => node instanceof Element && node.matches(selector));
+var hasIdIn = (row, target) => contains(row, closest(target, `[${RECORD}]`));
 var ContentIndex = class {
   /** In document order, starting with the root. */
   entries = [];
+  /** For building the index, and what is derived from it. */
+  budget = new TimeBudget(0.02);
   #root;
-  #byNode = /* @__PURE__ */ new Map();
   #byChecksum = /* @__PURE__ */ new Map();
-  #budget = new TimeBudget(0.02);
   #hasChanged = false;
   #builtAt = -Infinity;
   #observer = new MutationObserver(() => {
@@ -1981,11 +2049,10 @@ var ContentIndex = class {
   }
   /** @param isUrgent Whether the index must include the latest changes. */
   refresh(isUrgent = false) {
-    if (this.#hasChanged && (isUrgent || this.#budget.isAvailable) || performance.now() - this.#builtAt > AGE_MAX_MS) {
+    if (this.#hasChanged && (isUrgent || this.budget.isAvailable) || performance.now() - this.#builtAt > AGE_MAX_MS) {
       [this.entries, this.#hasChanged, this.#builtAt] = [[], false, performance.now()];
-      this.#byNode.clear();
       this.#byChecksum.clear();
-      this.#budget.spend(() => this.#add(this.#observe(this.#root), void 0, 0, ""));
+      this.budget.spend(() => this.#add(this.#observe(this.#root), void 0, 0, ""));
     }
   }
   find(checksum) {
@@ -2000,53 +2067,58 @@ var ContentIndex = class {
   /** The topmost element at a point of the viewport. Undefined if it is outside the root. */
   at(x, y) {
     let node = elementAt(this.#root.getRootNode(), x, y);
-    while (node && !this.#byNode.has(node)) {
+    let entry;
+    while (node && !(entry = this.entries.find((each) => each.node === node))) {
       node = node.parentNode ?? node.host;
     }
-    return this.#byNode.get(node);
+    return entry;
   }
   #observe(node) {
     this.#observer.observe(node, { subtree: true, childList: true, characterData: true, attributeFilter: [...LABELS, RECORD] });
     return node;
   }
+  /** Runs for every node after each change, so it reads as little from the DOM as it can. */
   #add(node, parent, depth, record) {
-    if (node instanceof Text && node.data.trim()) {
-      this.#push(node, parent, "text", parent.node.nodeName + record, node.data);
-    } else if (node instanceof Element) {
-      const [tag, hasAttributes] = [node.localName, node.hasAttributes()];
-      const isControl = !!parent && node.matches(CONTROLS);
-      const label = parent && (hasAttributes || isControl) ? labelOf(node, isControl) : "";
-      record += hasAttributes && node.getAttribute(RECORD) || "";
+    const type = node.nodeType;
+    if (type === TEXT_NODE) {
+      const { data } = node;
+      if (data.trim()) {
+        this.#push(node, "", parent, "text", parent.node.nodeName + record, data);
+      }
+    } else if (type === ELEMENT_NODE) {
+      const element = node;
+      const [tag, hasAttributes] = [element.localName, element.hasAttributes()];
+      const isControl = !!parent && (CONTROL_TAGS.has(tag) || hasAttributes && element.getAttribute("role") === "button");
+      const label = parent && (hasAttributes || isControl) ? labelOf(element, isControl) : "";
+      record += hasAttributes && element.getAttribute(RECORD) || "";
       if (isControl) {
-        this.#push(node, parent, "control", tag + record, parent.label + label);
+        this.#push(element, tag, parent, "control", tag + record, parent.label + label);
       } else if (OPAQUE.test(tag)) {
-        this.#push(node, parent, "other", tag + record, label);
+        this.#push(element, tag, parent, "other", tag + record, label);
       } else {
-        const entry = this.#push(node, parent, "other", tag + depth + record, label);
-        this.#childrenOf(node).forEach((child) => this.#add(child, entry, depth + 1, record));
+        const entry = this.#push(element, tag, parent, "other", tag + depth + record, label);
+        this.#addChildren(entry, depth + 1, record);
         entry.end = this.entries.length;
       }
     }
   }
-  #childrenOf(element) {
-    const isOuterSlot = element instanceof HTMLSlotElement && this.#root.contains(element);
-    const children = isOuterSlot ? element.assignedNodes().map((node) => this.#observe(node)) : [];
-    if (element.shadowRoot && element.localName !== this.#root.localName) {
-      this.#observe(element.shadowRoot).childNodes.forEach((child) => children.push(child));
+  #addChildren(entry, depth, record) {
+    const element = entry.node;
+    if (entry.tag === "slot" && element instanceof HTMLSlotElement && this.#root.contains(element)) {
+      element.assignedNodes().forEach((node) => this.#add(this.#observe(node), entry, depth, record));
+    }
+    if (element.shadowRoot && entry.tag !== this.#root.localName) {
+      this.#observe(element.shadowRoot).childNodes.forEach((child) => this.#add(child, entry, depth, record));
     }
     for (let child = element.firstChild; child; child = child.nextSibling) {
-      children.push(child);
+      this.#add(child, entry, depth, record);
     }
-    return children;
   }
-  #push(node, parent, kind, type, label) {
+  #push(node, tag, parent, kind, type, label) {
     const checksum = checksumOf(kind, type, label);
-    const entry = { node, parent, checksum, label, start: this.entries.length, end: this.entries.length + 1 };
-    const equals = this.#byChecksum.get(checksum) ?? [];
-    equals.push(entry);
+    const entry = { node, parent, tag, checksum, label, start: this.entries.length, end: this.entries.length + 1 };
     this.entries.push(entry);
-    this.#byChecksum.set(checksum, equals);
-    this.#byNode.set(node, entry);
+    (this.#byChecksum.get(checksum) ?? this.#byChecksum.set(checksum, []).get(checksum)).push(entry);
     return entry;
   }
 };
@@ -2061,53 +2133,180 @@ function labelOf(element, isControl) {
   return caption || LABELS.map((name) => element.getAttribute(name)).find(Boolean) || element.getAttribute("id")?.match(/^[a-z]\D*$/i)?.[0] || icon?.getAttribute("class") || element.localName === "div" && element.classList[0] || "";
 }
 var KINDS = { text: 1, control: 2, other: 3 };
-function checksumOf(kind, type, text) {
-  const input = type + (text && text.replace(/\p{N}+/gu, "0").replace(/\s/g, ""));
+var checksumOf = (kind, type, text) => KINDS[kind] << 16 | hashOf(type + (text && text.replace(/\p{N}+/gu, "0").replace(/\s/g, "")));
+function hashOf(input) {
   let hash = 2166136261;
   for (let index = 0; index < input.length; index++) {
     hash = Math.imul(hash ^ input.charCodeAt(index), 16777619);
   }
-  return KINDS[kind] << 16 | (hash ^ hash >>> 16) & 65535;
+  return (hash ^ hash >>> 16) & 65535;
+}
+
+// src/elements/marks.ts
+var HAS_DIGITS = 4;
+var DIGIT_CLASS = 3;
+var MIX = 3432918353;
+var RELATIVE_TIME = /(\d+|\ban?( few)?) ?([smhd]\b|se[ckg]|min|h(ou)?r|day|week|month|year)\p{L}*|just now|yesterday|\bago\b/giu;
+function markOf({ label, checksum, parent }) {
+  const { node, tag } = parent;
+  const text = tag === "time" && node.getAttribute("datetime") || label.replace(RELATIVE_TIME, "");
+  const digits = text.match(/\p{N}/gu)?.join("");
+  const letters = (text === label ? checksum : checksumOf("text", tag, text)) << 3;
+  return digits ? letters | HAS_DIGITS | Math.imul(hashOf(digits), MIX) >>> 30 : /\p{L}/u.test(text) ? letters : 0;
+}
+function areCompatible(one, other) {
+  const [shorter, longer] = one.length < other.length ? [one, other] : [other, one];
+  return longer.reduce((matched, mark) => matched + Number(mark === shorter[matched]), 0) === shorter.length;
+}
+
+// src/elements/rows.ts
+var ROWS = `[role=row], [role=listitem], [${RECORD}]`;
+var MARKS_MAX = 32;
+var NEIGHBORS = [-8, -7, -6, -5, -4, -3, -2, -1, 1, 2, 3, 4, 5, 6, 7, 8];
+var SHARED_NEIGHBORS_MIN = 7;
+var DISTINCT_SHARE_MIN = 0.97;
+var Rows = class {
+  #entries;
+  // For each entry, the mark of its text or the checksum of its element.
+  #keys = [];
+  #rows = [];
+  #byEntry = /* @__PURE__ */ new Map();
+  constructor(entries) {
+    this.#entries = entries;
+    const [marks, marksBefore, lists] = [[], [0], /* @__PURE__ */ new Map()];
+    for (const entry of entries) {
+      const key = entry.tag ? entry.checksum : markOf(entry);
+      this.#keys.push(key);
+      marksBefore.push(key && !entry.tag ? marks.push(key) : marks.length);
+    }
+    for (const entry of entries) {
+      const { tag, parent, start, end } = entry;
+      const [node, first, last] = [entry.node, marksBefore[start], marksBefore[end]];
+      if (parent && tag && tag !== "td" && last > first) {
+        const isExplicit = tag === "tr" || tag === "li" || node.matches(ROWS);
+        if (isExplicit || last - first < MARKS_MAX && !node.matches("[role$=cell]")) {
+          const id = parent.start + tag + (isExplicit || [node.classList[0]?.replace(/\d/g, ""), node.firstElementChild?.localName]);
+          const [list, own] = [lists.get(id) ?? { rows: [], isExplicit }, marks.slice(first, Math.min(last, first + MARKS_MAX))];
+          lists.set(id, list);
+          list.rows.push({ entry, marks: own, bits: bitsOf(own), list, index: 0 });
+        }
+      }
+    }
+    for (const { rows, isExplicit } of lists.values()) {
+      if (isExplicit || countDistinct(rows, ({ entry }) => entry.end - entry.start) < rows.length) {
+        if (positionOf(rows[0])) {
+          rows.sort((a, b) => positionOf(a) - positionOf(b));
+        }
+        rows.forEach((row, index) => {
+          row.index = index;
+          this.#rows.push(row);
+          this.#byEntry.set(row.entry, row);
+        });
+      }
+    }
+  }
+  /** Undefined outside of rows, and in a record that has an ID. */
+  anchorOf(target) {
+    const row = this.#rowOf(target);
+    if (!row || hasIdIn(row.entry, target)) {
+      return void 0;
+    }
+    if (!row.list.isExplicit && row.marks.length === 1 && !hasLookalikes(row)) {
+      return void 0;
+    }
+    const key = this.#keys[target.start];
+    const equals = this.#findIn(row, key);
+    const isRepeated = this.#findCompatible(row.marks).some((other) => other !== row && this.#findIn(other, key).length > 0);
+    const neighbors = NEIGHBORS.map((offset) => {
+      const neighbor = row.list.rows[row.index + offset];
+      const distinct = neighbor?.marks.filter((mark) => !row.marks.includes(mark));
+      return distinct ? partOf(distinct.find((mark) => mark & HAS_DIGITS) ?? distinct[0] ?? neighbor.marks[0]) : 0;
+    });
+    return [[key, equals.indexOf(target), equals.length, Number(isRepeated || hasLookalikes(row))], neighbors, row.marks];
+  }
+  /** @param findLikely Finds the target by its landmark, which decides only between equal rows of different lists. */
+  find([[key, ordinal, count, needsNeighbors], neighbors, marks], findLikely) {
+    let rows = this.#findCompatible(marks).filter((row) => (!(needsNeighbors || hasLookalikes(row)) || hasNeighbors(row, neighbors)) && this.#findIn(row, key).length === count);
+    if (rows.length > 1) {
+      const list = this.#rowOf(findLikely())?.list;
+      rows = rows.filter((row) => row.list === list && row.marks.length === marks.length);
+    }
+    return rows.length === 1 ? this.#findIn(rows[0], key)[ordinal] : void 0;
+  }
+  /** Prefers an outer row, because the lines and tags in a card repeat too. */
+  #rowOf(target) {
+    const rows = pathOf(target).flatMap((entry) => this.#byEntry.get(entry) ?? []);
+    return rows.filter((row) => row.marks.length < MARKS_MAX).at(-1) ?? rows[0];
+  }
+  #findCompatible(marks) {
+    const bits = bitsOf(marks);
+    return this.#rows.filter((row) => ((bits & ~row.bits) === 0 || (row.bits & ~bits) === 0) && areCompatible(row.marks, marks));
+  }
+  #findIn(row, key) {
+    const { start, end } = row.entry;
+    return this.#entries.slice(start, end).filter((entry) => this.#keys[entry.start] === key && this.#rowOf(entry) === row);
+  }
+};
+var bitsOf = (marks) => marks.reduce((bits, mark) => bits | 1 << mark % 31, 0);
+var partOf = (mark) => (mark & 255) + 1;
+var positionOf = ({ entry }) => Number(entry.node.getAttribute("aria-rowindex"));
+var countDistinct = (rows, toValue) => new Set(rows.map(toValue)).size;
+var hashWithoutNumbers = ({ marks }) => marks.reduce((hash, mark) => Math.imul(hash, 31) + (mark | DIGIT_CLASS), 0);
+var hasLookalikes = ({ list }) => list.hasLookalikes ??= countDistinct(list.rows, hashWithoutNumbers) < DISTINCT_SHARE_MIN * list.rows.length;
+function hasNeighbors({ list, index }, parts) {
+  let [shared, hasSameEnds] = [0, true];
+  return parts.every((part, slot) => {
+    const neighbor = list.rows[index + NEIGHBORS[slot]];
+    hasSameEnds &&= !neighbor === !part;
+    shared += neighbor && part ? 1 : 0;
+    return !neighbor || !part || neighbor.marks.some((mark) => partOf(mark) === part);
+  }) && (shared >= SHARED_NEIGHBORS_MIN || hasSameEnds);
 }
 
 // src/elements/anchor.ts
 var CLICKABLE = `${CONTROLS}, a`;
-var ROWS = "tr, li, dialog, [role=row]";
+var ROWS2 = "tr, li, dialog, [role=row]";
 var SCALE = 1e4;
 var SNAP_PX = 8;
 var PARAGRAPH_ENTRIES_MAX = 100;
 var LANDMARKS_MAX = 4;
-var isAnchor = (value) => Array.isArray(value) && value.length === 9 && value.every((item) => Number.isInteger(item) && item >= 0) && Math.max(value[7], value[8]) <= SCALE;
+var areIntegers = (value, min, max = min) => Array.isArray(value) && value.length >= min && value.length <= max && value.every((item) => Number.isInteger(item) && item >= 0);
+var areValid = ({ anchor, row }) => areIntegers(anchor, 9) && Math.max(anchor[7], anchor[8]) <= SCALE && (row === void 0 || Array.isArray(row) && row.length === 3 && areIntegers(row[0], 4) && areIntegers(row[1], NEIGHBORS.length) && areIntegers(row[2], 1, MARKS_MAX));
+var caches = /* @__PURE__ */ new WeakMap();
+var cacheOf = ({ entries }) => caches.get(entries) ?? caches.set(entries, { targets: /* @__PURE__ */ new Map() }).get(entries);
+var rowsOf = (index) => cacheOf(index).rows ??= index.budget.spend(() => new Rows(index.entries));
 function anchorAt(index, x, y) {
   index.refresh(true);
   const element = index.at(x, y) ?? index.entries[0];
   const target = textNear(index, element, x, y) ?? element;
   const character = target.node instanceof Text ? nearestCharacter(target.node, x, y) : 0;
   const { left, top, width, height } = boxOf(target, character) ?? new DOMRect();
-  const row = closest(closest(target, CLICKABLE), ROWS);
+  const row = closest(closest(target, CLICKABLE), ROWS2);
   const [landmark, scope] = findLandmark(index, row ?? target);
   const equals = index.find(target.checksum);
   const inScope = index.findIn(scope, target.checksum);
-  return [
+  const needsLandmark = scope === row && !hasIdIn(row, target) || inScope.length < equals.length;
+  const anchor = [
     target.checksum,
     landmark.checksum,
     pathOf(landmark).indexOf(scope),
-    Number(scope === row || inScope.length < equals.length),
+    Number(needsLandmark),
     inScope.indexOf(target),
     inScope.length,
     character,
     toScale((x - left) / width),
     toScale((y - top) / height)
   ];
+  return { anchor, row: rowsOf(index).anchorOf(target) };
 }
-function locate(index, anchor, clips) {
+function locate(index, anchors, clips) {
   index.refresh();
-  let target = findTarget(index, anchor);
+  let target = findTarget(index, anchors);
   if (target && !target.node.isConnected) {
     index.refresh(true);
-    target = findTarget(index, anchor);
+    target = findTarget(index, anchors);
   }
-  const [, , , , , , character, x, y] = anchor;
+  const [, , , , , , character, x, y] = anchors.anchor;
   const box = target && boxOf(target, character);
   if (!target || !box) {
     return void 0;
@@ -2139,7 +2338,14 @@ function findLandmark(index, from) {
   }
   return [index.entries[0], index.entries[0]];
 }
-function findTarget(index, [target, landmark, levels, needsLandmark, ordinal, count]) {
+function findTarget(index, { anchor, row }) {
+  const [{ targets }, id] = [cacheOf(index), `${anchor.slice(0, 6)} ${row}`];
+  if (!targets.has(id)) {
+    targets.set(id, row ? rowsOf(index).find(row, () => findByLandmark(index, anchor)) : findByLandmark(index, anchor));
+  }
+  return targets.get(id);
+}
+function findByLandmark(index, [target, landmark, levels, needsLandmark, ordinal, count]) {
   const [equals, landmarks] = [index.find(target), index.find(landmark).slice(0, LANDMARKS_MAX)];
   const scopes = [...new Set(landmarks.flatMap((entry) => pathOf(entry)[levels] ?? []))];
   const inScope = landmarks.length > 0 || needsLandmark ? scopes.flatMap((scope) => index.findIn(scope, target)) : equals;
@@ -2356,9 +2562,9 @@ var PresenceCursorsElement = class extends TopicElement {
     if (name !== MESSAGE || !sender) {
       return;
     }
-    const anchor = this.anchored ? payload?.anchor : void 0;
-    if (isPosition(payload) && (anchor === void 0 || isAnchor(anchor))) {
-      const pointer = { x: payload.x, y: payload.y, anchor, receivedAt: performance.now() };
+    const anchors = this.anchored && payload?.anchor !== void 0 ? payload : void 0;
+    if (isPosition(payload) && (!anchors || areValid(anchors))) {
+      const pointer = { x: payload.x, y: payload.y, anchors, receivedAt: performance.now() };
       this.#room?.positions.set(sender, pointer);
       this.#move(sender, pointer);
     } else {
@@ -2387,22 +2593,22 @@ var PresenceCursorsElement = class extends TopicElement {
     const cursor = this.#cursors.get(key) ?? new Cursor(page.scheduleUpdate);
     this.#cursors.set(key, cursor);
     cursor.receive(pointer);
-    if (pointer.anchor) {
+    if (pointer.anchors) {
       this.#followAnchors();
     } else {
       cursor.moveTo(pointer);
     }
   }
-  #followAnchors = coalesce4(() => this.#placeAnchoredCursors(), (run) => requestAnimationFrame(run));
+  #followAnchors = coalesce5(() => this.#placeAnchoredCursors(), (run) => requestAnimationFrame(run));
   /** Measures all before it moves any, so that the browser lays the page out only once. The cursors take turns at hit tests. */
   #placeAnchoredCursors() {
-    const cursors = [...this.#cursors.values()].filter((cursor) => cursor.pointer?.anchor).sort((a, b) => a.hitTest.at - b.hitTest.at);
+    const cursors = [...this.#cursors.values()].filter((cursor) => cursor.pointer?.anchors).sort((a, b) => a.hitTest.at - b.hitTest.at);
     clearTimeout(this.#followTimer);
     if (cursors.length > 0 && this.isConnected) {
       const box = this.#layer.getBoundingClientRect();
       const clips = /* @__PURE__ */ new Map();
       const positions = cursors.map((cursor) => {
-        const point = locate(this.#content, cursor.pointer.anchor, clips);
+        const point = locate(this.#content, cursor.pointer.anchors, clips);
         if (point && this.#hitTests.isAvailable) {
           this.#hitTests.spend(() => cursor.hitTest = { isCovered: isCovered(this.#content, point), at: performance.now() });
         }
@@ -2417,8 +2623,8 @@ var PresenceCursorsElement = class extends TopicElement {
     return new CursorSender(async (position) => {
       if (position ? this.join && this.#isListed && this.state !== "invalid" : isShown2) {
         isShown2 = position !== null;
-        const anchor = position && this.anchored && this.#pointer && anchorAt(this.#content, this.#pointer.clientX, this.#pointer.clientY);
-        await page.send(topic, MESSAGE, anchor ? { ...position, anchor } : position);
+        const anchors = position && this.anchored && this.#pointer && anchorAt(this.#content, this.#pointer.clientX, this.#pointer.clientY);
+        await page.send(topic, MESSAGE, anchors ? { ...position, ...anchors } : position);
       }
     });
   }

@@ -31,7 +31,7 @@ function openView(client, request) {
 function updateView(view, requests) {
   const request = requests[0];
   const names = requests.flatMap((each) => each.kind === "page" ? [] : each.names);
-  view.setOptional(requests.every((each) => each.isOptional));
+  view.setOptional?.(requests.every((each) => each.isOptional));
   if (request.kind === "page") {
     view.setRange(request.range);
   } else if (request.kind === "keys") {
@@ -293,7 +293,7 @@ var SharedTopic = class {
   #hooks = [];
   #users = LOADING.users;
   #isDenied = false;
-  constructor({ topics, internalLog: log }, { topic: name, mode }, notify) {
+  constructor({ topics, internalLog: log }, { topic: name, mode, explain }, notify) {
     const topic = this.#topic = topics.getOrAdd(name);
     this.#log = log;
     this.#notify = notify;
@@ -303,8 +303,9 @@ var SharedTopic = class {
       {
         synced: () => this.#synced(),
         statusChanged: () => {
-          log.failure(`The subscription to ${JSON.stringify(name)}`, this.#request.error, { isObserved: false });
-          this.#isDenied = this.#request.error !== void 0 && !topic.serves(this.#request);
+          const { error } = this.#request;
+          log.failure(`The subscription to ${JSON.stringify(name)}`, explain?.(error) ?? error, { isObserved: false });
+          this.#isDenied = error !== void 0 && !topic.serves(this.#request);
           this.#publish();
         },
         message: (message) => this.#hooks.forEach((hook) => log.guard(() => hook.onMessage?.(message))),

@@ -173,9 +173,10 @@ var sizeOf = (name) => byteLength(JSON.stringify([name]));
 
 // src/common/refused-error.ts
 var HUB_EXCEPTION = /(\w*)HubException: (.*)$/s;
+var MISSING_KEY = /'key' is null: give one, or sign in/;
 var CODES_BY_TEXT = [
   [/^banned /, "Banned"],
-  [/'key' is null: give one, or sign in/, "Unauthenticated"],
+  [MISSING_KEY, "Unauthenticated"],
   [/has not joined/, "NotJoined"],
   [/ of this node stays down/, "Unavailable"],
   [/\(option: /, "LimitExceeded"]
@@ -496,25 +497,15 @@ var CODES = [
 var policyOf = (error) => CODES.find(([, codes]) => codes.includes(error.code))?.[0] ?? "denied";
 var isAboutCredentials = (error) => ["unauthorized", "unauthenticated"].includes(policyOf(error));
 
+// src/connections/load-signalr.ts
+var loadSignalR = async () => globalThis.signalR ?? import("@microsoft/signalr").catch((cause) => {
+  throw new Error("Failed to load SignalR. Install @microsoft/signalr, or add a script tag for signalr.min.js.", { cause });
+});
+
 // src/connections/retry-delay.ts
 var FIRST_MAX_MS = 500;
 var MAX_MS = 1e4;
 var retryDelay = (attempt, random) => random * Math.min(MAX_MS, FIRST_MAX_MS * 2 ** attempt);
-
-// src/connections/signalr.ts
-var loadSignalR = async () => globalThis.signalR ?? import("@microsoft/signalr").catch((cause) => {
-  throw new Error("Failed to load SignalR. Install @microsoft/signalr, or add a script tag for signalr.min.js.", { cause });
-});
-async function buildHub(url, log, getSignal, accessTokenFactory) {
-  const { HubConnectionBuilder, HttpTransportType, LogLevel } = await loadSignalR();
-  const socket = socketOption({ getSignal, isHandshakeNext: () => true, attempted: (failed) => void failedSockets.set(hub, failed) });
-  const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets, ...accessTokenFactory && { accessTokenFactory } };
-  const hub = new HubConnectionBuilder().withUrl(url, { ...options, ...socket }).configureLogging(LogLevel.None).build();
-  if (!socket) {
-    interceptWaits(hub, log, getSignal);
-  }
-  return hub;
-}
 
 // src/connections/token-source.ts
 var TIMEOUT_MS2 = 15e3;
@@ -1338,6 +1329,18 @@ var Connection = class {
     }
   }
 };
+
+// src/connections/signalr.ts
+async function buildHub(url, log, getSignal, accessTokenFactory) {
+  const { HubConnectionBuilder, HttpTransportType, LogLevel } = await loadSignalR();
+  const socket = socketOption({ getSignal, isHandshakeNext: () => true, attempted: (failed) => void failedSockets.set(hub, failed) });
+  const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets, ...accessTokenFactory && { accessTokenFactory } };
+  const hub = new HubConnectionBuilder().withUrl(url, { ...options, ...socket }).configureLogging(LogLevel.None).build();
+  if (!socket) {
+    interceptWaits(hub, log, getSignal);
+  }
+  return hub;
+}
 
 // src/connections/token-renewal.ts
 var RENEW_AHEAD_MAX_MS = 6e4;
@@ -3993,6 +3996,7 @@ export {
   Listeners,
   Log,
   LookupView,
+  MISSING_KEY,
   NAME_BYTES_MAX,
   NO_GROUPS,
   PAGE_LIMIT_MAX,
@@ -4011,7 +4015,6 @@ export {
   VERSION,
   View,
   ViewContent,
-  buildHub,
   byteLength,
   callTokenCallback,
   checkRowHeight,

@@ -17,4 +17,7 @@ export declare class PresenceAvatarsElement extends TopicElement {
     /** Whether to omit the page's own user. */
     get excludeSelf(): boolean;
     set excludeSelf(value: boolean);
+    /** `list` makes "+12" a button that opens the list of everyone. With `count`, it is plain text. Default: `list`. */
+    get overflow(): "list" | "count";
+    set overflow(value: "list" | "count" | undefined);
 }

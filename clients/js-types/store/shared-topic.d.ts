@@ -54,6 +54,8 @@ export interface HookRequest {
     mode: Mode;
     key?: string | undefined;
     metaJson?: string | undefined;
+    /** Rewords a rejection for the log. */
+    explain?: (error: RefusedError | undefined) => RefusedError | undefined;
     onMessage?: (message: TopicMessage) => void;
     onMissed?: () => void;
     onSubscribed?: () => void;

@@ -47,6 +47,7 @@ type TopicProps = CommonProps & {
   meta?: object | string | undefined;
   "idle-after"?: number | string | undefined;
 };
+type AvatarsProps = TopicProps & { max?: number | string; "exclude-self"?: boolean; overflow?: "list" | "count" | undefined };
 
 declare module "react" {
   // These merge with React's own, and let this block compile in a project without React.
@@ -56,7 +57,7 @@ declare module "react" {
 
   namespace JSX {
     interface IntrinsicElements {
-      "presence-avatars": PresenceElementProps<PresenceAvatarsElement> & TopicProps & { max?: number | string; "exclude-self"?: boolean };
+      "presence-avatars": PresenceElementProps<PresenceAvatarsElement> & AvatarsProps;
       "presence-cursors": PresenceElementProps<PresenceCursorsElement> & TopicProps & { anchored?: boolean | undefined };
       "presence-status": PresenceElementProps<PresenceStatusElement> & Partial<TopicProps> & { user: string; viewer?: string };
       "presence-typing": PresenceElementProps<PresenceTypingElement> & TopicProps & { for?: string };

@@ -27,9 +27,9 @@ test("hooks.js has every hook, and imports the client from index.js instead of c
   assert.match(react, /^"use client";/);
 });
 
-test("elements.js imports nothing, loads without a DOM, and has at most 58 KB gzipped", async () => {
+test("elements.js imports nothing, loads without a DOM, and has at most 59 KB gzipped", async () => {
   const text = readFileSync(new URL("elements.js", FOLDER), "utf8");
   assert.doesNotMatch(text, /\bimport\s*[("{*]/);
   assert.deepEqual(Object.keys(await import(new URL("elements.js", FOLDER))), [...Object.keys(client), "configure"].sort());
-  assert.ok(gzipSync(text).length <= 58_000, `${gzipSync(text).length} bytes`);
+  assert.ok(gzipSync(text).length <= 59_000, `${gzipSync(text).length} bytes`);
 });

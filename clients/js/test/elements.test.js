@@ -31,6 +31,13 @@ test("the enricher's name wins over a meta's, and the activities of all tabs are
   assert.equal(color, toElementUser({ key: "7", metas: [] }).color);
 });
 
+test("only true makes a user away or busy, and the enricher's flag wins", () => {
+  const statusOf = (meta, fields) => toElementUser({ key: "ann", metas: [meta], ...fields }).status;
+  assert.deepEqual([{ idle: 4 }, { idle: "false" }, { doNotDisturb: "22:00" }].map(meta => statusOf(meta)), Array(3).fill(undefined));
+  assert.deepEqual([statusOf({ idle: true }), statusOf({ idle: true, doNotDisturb: true })], ["away", "busy"]);
+  assert.deepEqual([statusOf({}, { idle: 4 }), statusOf({ idle: true }, { idle: false })], [undefined, undefined]);
+});
+
 test("a name is one short line that cannot reorder its sentence", () => {
   const nameOf = name => toElementUser({ key: "key", metas: [{ name }] }).name;
   assert.deepEqual(["a\n\u202eb", "\u202e", "😀".repeat(500)].map(nameOf), ["a b", "key", "😀".repeat(100)]);

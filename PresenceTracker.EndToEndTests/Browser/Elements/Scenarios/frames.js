@@ -2,7 +2,7 @@
 
 import { Presence, PresenceClient } from "/_content/PresenceTracker.SignalR/presence-tracker-client/elements.js";
 
-const CURRENT = "/_content/PresenceTracker.SignalR/presence-tracker-client/elements.js";
+export const CURRENT = "/_content/PresenceTracker.SignalR/presence-tracker-client/elements.js";
 const TIMEOUT_MS = 20_000;
 
 export const topic = `room:${Date.now()}`;
@@ -40,13 +40,13 @@ export async function open(user, body, { width = 800, height = 600, dir = "ltr",
 }
 
 /** Joins without a page, and collects the payloads of the messages with this name, if one is given. */
-export async function join(user, name) {
+export async function join(user, name, meta) {
   const [room, payloads] = [new Presence(PresenceClient.connect("/hubs/presence"), topic), []];
   if (name) {
     room.on(name, payload => payloads.push(payload));
   }
 
-  await room.track(user);
+  await room.track(user, meta);
   return { room, payloads };
 }
 

@@ -1,7 +1,10 @@
 // The scenarios that ElementScenarioTests runs in each browser, each in a new page.
 
+import * as avatars from "./avatars.js";
 import * as cursors from "./cursors.js";
 import { assertEqual, errors, isCursorOn, open, partsOf, point, type, until } from "./frames.js";
+import * as records from "./records.js";
+import * as releases from "./releases.js";
 import * as typing from "./typing.js";
 
 async function All_four_elements_show_another_user() {
@@ -36,7 +39,10 @@ async function The_count_opens_a_list_with_away_and_busy_users() {
   await until(() => /ann.*bob.*Away.*cat.*Busy/.test(shown("row").map(row => row.textContent).join()) && shown("status").length === 2);
 }
 
-const SCENARIOS = { All_four_elements_show_another_user, The_count_opens_a_list_with_away_and_busy_users, ...cursors, ...typing };
+const SCENARIOS = {
+  All_four_elements_show_another_user, The_count_opens_a_list_with_away_and_busy_users,
+  ...avatars, ...cursors, ...records, ...releases, ...typing,
+};
 
 /** Resolves with a figure to print, if the scenario has measured one. */
 export async function run(name) {

@@ -35,10 +35,13 @@ export interface Notice {
 // The server puts the code in the type name, for example BannedHubException.
 const HUB_EXCEPTION = /(\w*)HubException: (.*)$/s;
 
+/** The server's text for a join that has neither a key nor a signed-in user. @internal */
+export const MISSING_KEY = /'key' is null: give one, or sign in/;
+
 // Servers before 0.3, and an application's own HubException, send no code.
 const CODES_BY_TEXT: [RegExp, PresenceErrorCode][] = [
   [/^banned /, "Banned"],
-  [/'key' is null: give one, or sign in/, "Unauthenticated"],
+  [MISSING_KEY, "Unauthenticated"],
   [/has not joined/, "NotJoined"],
   [/ of this node stays down/, "Unavailable"],
   [/\(option: /, "LimitExceeded"],

@@ -8,20 +8,29 @@ export const STATUS_SHAPES = `
   .away { box-shadow: inset calc(var(--mark) * -.3) calc(var(--mark) * -.2) var(--presence-away-color, #b7791f) }
   .busy { background: linear-gradient(#fff 0 0) center / 64% 22% no-repeat var(--presence-busy-color, #dc2626) }`;
 
+// The badges are centered, because avatars overlap at their sides. Each has a gap cut out of the face, which fits any color or picture.
 export const AVATAR_STYLES = `
   .face {
     display: flex; align-items: center; justify-content: center; width: var(--size); height: var(--size); overflow: hidden;
     border-radius: inherit; background: var(--presence-user-color); color: #fff; forced-color-adjust: none;
+    --seam: initial; --top: initial; --bottom: initial; mask: var(--seam);
+    --gap: #0000 calc(var(--size) * .156 + 1.5px), #000 calc(var(--size) * .156 + 2.25px);
   }
   img { width: 100%; height: 100%; object-fit: cover }
   [part~=away] .face { background: color-mix(in srgb, var(--presence-user-color) 22%, #0000); color: inherit; forced-color-adjust: auto }
   [part~=away] img { opacity: .45 }
   .activity, .status {
-    position: absolute; inset-inline-start: 0; width: var(--mark); height: var(--mark); border: 1.5px solid #fff; border-radius: 50%;
-    forced-color-adjust: none;
+    --mark: calc(var(--size) * .3125); position: absolute; left: calc(50% - var(--mark) / 2); width: var(--mark); height: var(--mark);
+    border-radius: 50%; forced-color-adjust: none;
   }
-  .activity { --mark: calc(var(--size) * .34); bottom: -2%; background: var(--presence-activity-color, #f59e0b) }
-  .status { --mark: calc(var(--size) * .3); box-sizing: content-box; top: -4%; inset-inline-start: -2%; background: #fff }
+  .activity { bottom: -6%; background: var(--presence-activity-color, #f59e0b) }
+  .status { top: -6% }
+  .has-status .face { --top: radial-gradient(circle at 50% 9.6%, var(--gap)) }
+  .has-activity .face { --bottom: radial-gradient(circle at 50% 90.4%, var(--gap)) }
+  :is(.has-status, .has-activity) .face {
+    --all: linear-gradient(#000 0 0); mask: var(--seam, var(--all)), var(--top, var(--all)), var(--bottom, var(--all));
+    mask-composite: intersect;
+  }
   ${STATUS_SHAPES}`;
 
 /** Such as "Ann is editing", or only the name. */
@@ -52,6 +61,7 @@ export class Avatar {
     });
     this.#status.className = `status ${status ?? ""}`;
     this.#status.hidden = !status;
+    this.element.className = `avatar${status ? " has-status" : ""}${activities.length > 0 ? " has-activity" : ""}`;
     this.element.style.setProperty("--presence-user-color", color);
     this.#badge.hidden = activities.length === 0;
     setText(this.#initials, initialsOf(name, locale));

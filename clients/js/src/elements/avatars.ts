@@ -1,8 +1,9 @@
 import { PREVIEW_MAX } from "../common/view-limits.js";
-import { isSet, readFlag, readInteger } from "./attributes.js";
+import { invalidAttribute, isSet, readFlag, readInteger } from "./attributes.js";
 import { Avatar, AVATAR_STYLES } from "./avatar.js";
 import { createPart, setAttributes, setChildren } from "./dom.js";
 import { localeOf } from "./language.js";
+import { fitLine } from "./line-fit.js";
 import { MoreButton } from "./more-button.js";
 import { OVERLAY_STYLES } from "./overlay.js";
 import { type Declaration, page } from "./page.js";
@@ -22,26 +23,24 @@ const ACTIVITIES_MAX = 3;
 // A longer line would take too much from the columns beside it, so it wraps like text.
 const ONE_LINE_MAX = 10;
 
-// The list claims one line from a table or a flex container. It wraps only if the window or its frame is narrower than that.
 // Each face has a gap cut out for the next one. Unlike a border, that fits any background.
 const STYLES = `
   :host { display: inline-flex; vertical-align: middle; max-width: 100% }
   [hidden] { display: none }
-  .frame { display: flex; min-width: 0 }
   .list {
     --size: var(--presence-size, 32px); --overlap: var(--presence-overlap, calc(var(--size) / 7)); --next: calc(150% - var(--overlap));
-    display: flex; flex-wrap: wrap; row-gap: 2px; min-height: var(--size); padding-inline-end: var(--overlap);
-    width: max-content; max-width: calc(100vw - 2rem); font-style: normal; font-weight: 600; line-height: 1; letter-spacing: 0;
+    display: flex; row-gap: 2px; min-width: 0; min-height: var(--size); padding-inline-end: var(--overlap);
+    font-style: normal; font-weight: 600; line-height: 1; letter-spacing: 0;
     white-space: nowrap; cursor: default; -webkit-user-select: none; user-select: none;
   }
-  .list.long { width: auto }
+  .long, .tight { flex-wrap: wrap }
   .list:dir(rtl) { --next: calc(var(--overlap) - 50%) }
   .avatar, .more {
     position: relative; display: grid; place-items: center; min-width: var(--size); height: var(--size); border-radius: var(--size);
   }
-  .list > * { margin-inline-end: calc(-1 * var(--overlap)) }
+  .list > * { flex: none; margin-inline-end: calc(-1 * var(--overlap)) }
   .list > :not(:last-child, .line-end, :focus-visible) .face {
-    mask: radial-gradient(circle at var(--next) 50%, #0000 calc(var(--size) / 2 + 1.5px), #000 calc(var(--size) / 2 + 2.25px));
+    --seam: radial-gradient(circle at var(--next) 50%, #0000 calc(var(--size) / 2 + 1.5px), #000 calc(var(--size) / 2 + 2.25px));
   }
   .list > :not(:last-child, .line-end) .initials { margin-inline-end: calc(var(--overlap) * .8) }
   .initials, .count { font-size: calc(var(--size) * .375); unicode-bidi: plaintext }
@@ -70,15 +69,13 @@ export class PresenceAvatarsElement extends TopicElement {
   #avatars = new Map<string, Avatar>();
   #userList: UserList | undefined;
 
-  // The users with an avatar, and the next ones. Undefined if the server allows only the former.
+  // The users with an avatar, and the next ones. Undefined if the page or the server allows only the former.
   #known: FirstUsers | undefined;
   #activeInRest: readonly ElementUser[] = [];
 
   constructor() {
-    super(STYLES, "max", "exclude-self");
-    const frame = Object.assign(document.createElement("span"), { className: "frame" });
-    frame.append(this.#list);
-    this.root.append(frame, this.#tooltip.element);
+    super(STYLES, "max", "exclude-self", "overflow");
+    this.root.append(this.#list, this.#tooltip.element);
   }
 
   /** The number of avatars to show, from 1 to 100. Default: 5. */
@@ -99,6 +96,15 @@ export class PresenceAvatarsElement extends TopicElement {
     this.reflect("exclude-self", value);
   }
 
+  /** `list` makes "+12" a button that opens the list of everyone. With `count`, it is plain text. Default: `list`. */
+  get overflow(): "list" | "count" {
+    return this.getAttribute("overflow") === "count" ? "count" : "list";
+  }
+
+  set overflow(value: "list" | "count" | undefined) {
+    this.reflect("overflow", value);
+  }
+
   /** The browser hides a popover whose element is moved. @internal */
   override disconnectedCallback(): void {
     super.disconnectedCallback();
@@ -109,6 +115,10 @@ export class PresenceAvatarsElement extends TopicElement {
   protected override readAttributes(): Declaration {
     readInteger(this, "max", AVATARS_MAX);
     readFlag(this, "exclude-self");
+    if ((this.getAttribute("overflow") || "list") !== this.overflow) {
+      throw invalidAttribute(this, "overflow", '"list" or "count"');
+    }
+
     return super.readAttributes();
   }
 
@@ -122,7 +132,8 @@ export class PresenceAvatarsElement extends TopicElement {
 
     // A user who has joined is among the rest, unless they are invisible.
     const isSelfCounted = others.length < users.length || (self && join && count > users.length && reader.find(topic, self) !== null);
-    const known = count > users.length && !this.hidden ? reader.withNextUsers(topic, users) : users;
+    const hasNext = count > users.length && !this.hidden;
+    const known = this.overflow === "count" ? undefined : hasNext ? reader.withNextUsers(topic, users) : users;
     const rest = known?.filter(user => user.key !== self).slice(max) ?? [];
     this.#known = known && { users: known, count };
     this.#activeInRest = rest.filter(user => activitiesOf(user).length > 0).slice(0, ACTIVITIES_MAX).map(toElementUser);
@@ -145,6 +156,7 @@ export class PresenceAvatarsElement extends TopicElement {
     const more = rest > 0 ? [this.#more.update(rest, this.#activeInRest, this.#known !== undefined, locale)] : [];
     this.#focus.update(() => setChildren(this.#list, [...this.#avatars.values(), ...more].map(child => child.element)));
     this.#list.classList.toggle("long", users.length > ONE_LINE_MAX);
+    fitLine(this.#list, count > 1);
     setAttributes(this.#list, { "aria-label": count > 0 ? page.settings.strings.avatars : undefined });
     this.#tooltip.refresh();
     this.#userList?.render(locale);
@@ -160,7 +172,8 @@ export class PresenceAvatarsElement extends TopicElement {
     if (this.#userList) {
       this.#userList.close();
     } else if (this.#known) {
-      this.#userList = new UserList(this.#more.element, this.#known, localeOf(this), () => (this.#userList = undefined));
+      const firstRow = this.#known.users.findIndex(({ key }) => key === this.users.at(-1)?.key) + 1;
+      this.#userList = new UserList(this.#more.element, this.#known, firstRow, localeOf(this), () => (this.#userList = undefined));
       this.#tooltip.refresh();
     }
   }

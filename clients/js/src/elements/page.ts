@@ -162,7 +162,7 @@ function mergeMetas(memberships: readonly Membership[], watchers: IdleWatchers):
   for (const { topic, join, idleAfterSeconds } of memberships) {
     if (join && idleAfterSeconds) {
       const meta = metas.get(topic);
-      metas.set(topic, { ...meta, idle: watchers.isIdleAfter(idleAfterSeconds) || Boolean(meta?.idle) });
+      metas.set(topic, { ...meta, idle: watchers.isIdleAfter(idleAfterSeconds) || meta?.idle === true });
     }
   }
 

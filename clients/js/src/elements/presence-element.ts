@@ -15,7 +15,7 @@ export interface Content extends Omit<PresenceChange, "state" | "error"> {
 }
 
 const LOADING: PresenceChange = { state: "loading", error: undefined, users: [], count: 0 };
-const ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "idle-after", "max", "exclude-self", "for", "viewer", "anchored"];
+const ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "idle-after", "max", "exclude-self", "overflow", "for", "viewer", "anchored"];
 const STYLES = ":host([hidden]) { display: none } * { box-sizing: border-box }";
 
 // Lets a server import the elements while it renders a page.

@@ -27,10 +27,11 @@ export const activitiesOf = (user: PresenceUser): string[] => [...new Set(values
 const valuesOf = (user: PresenceUser, field: string): string[] =>
   isText(user[field]) ? [user[field]] : user.metas.map(meta => meta[field]).filter(isText);
 
+/** Only `true` counts, because an application can have its own `idle`, such as a number of seconds. */
 function statusOf(user: PresenceUser): ElementUser["status"] {
-  const isBusy = user.doNotDisturb ?? user.metas.some(meta => meta.doNotDisturb);
-  const isAway = user.idle ?? (user.metas.length > 0 && user.metas.every(meta => meta.idle));
-  return isBusy ? "busy" : isAway ? "away" : undefined;
+  const flagsOf = (field: string) => (typeof user[field] === "boolean" ? [user] : user.metas).map(source => source[field] === true);
+  const idle = flagsOf("idle");
+  return flagsOf("doNotDisturb").includes(true) ? "busy" : idle.length > 0 && idle.every(Boolean) ? "away" : undefined;
 }
 
 const isText = (value: unknown): value is string => typeof value === "string" && value.trim() !== "";

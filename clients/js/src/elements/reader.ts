@@ -1,4 +1,4 @@
-import { RefusedError } from "../common/refused-error.js";
+import { MISSING_KEY, RefusedError } from "../common/refused-error.js";
 import type { PageRange, PresenceUser } from "../common/types.js";
 import { PREVIEW_MAX } from "../common/view-limits.js";
 import { policyOf } from "../connections/error-policy.js";
@@ -11,6 +11,12 @@ const NEXT_USERS = 20;
 
 // Each costs a call, and one of the connection's 100 views.
 const NEXT_PAGES_MAX = 10;
+
+const NO_USER = 'Cannot join without a user. Sign in, or set the user attribute, as in user="ann". On <presence-status>, set viewer.';
+
+/** The server names the argument of its hub method, which the author of a page does not know. */
+const explain = (error: RefusedError | undefined): RefusedError | undefined =>
+  error && MISSING_KEY.test(error.message) ? new RefusedError(NO_USER, { code: error.code }) : error;
 
 /** The first users of a topic, and the number of all. */
 export interface FirstUsers {
@@ -37,7 +43,8 @@ export class Reader {
   }
 
   join(topic: string, meta: object | undefined): void {
-    this.#topic({ topic, mode: "track", key: this.#user, metaJson: JSON.stringify(meta) });
+    this.#topic({ topic, mode: "track", key: this.#user, metaJson: JSON.stringify(meta), explain });
+    this.error = explain(this.error);
   }
 
   listen(topic: string): void {

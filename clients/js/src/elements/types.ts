@@ -23,7 +23,7 @@ export interface ElementUser {
   /** The distinct values of the field `activity` on the user's devices. */
   activities: readonly string[];
 
-  /** `busy` if any device has `doNotDisturb`, or else `away` if all have `idle`. Absent for an active user. */
+  /** `busy` if any device has `doNotDisturb: true`, or else `away` if all have `idle: true`. Absent for an active user. */
   status?: "away" | "busy";
 
   /** A CSS color that depends only on the key. White text is readable on it. */

@@ -10,12 +10,15 @@ import { toElementUser } from "./profile.js";
 import type { FirstUsers, Reader } from "./reader.js";
 
 const ROW_PX = 44;
+const HEIGHT_PX = 330;
+const ROWS_MIN = 3;
 
 let listsOpened = 0;
 
 export const USER_LIST_STYLES = `
   .popup {
-    --size: 32px; width: 260px; max-height: min(330px, 50vh - 24px); padding: 0; overflow: hidden auto; overscroll-behavior: contain;
+    --size: 32px; --rest: 100vh; width: 260px; max-height: min(${HEIGHT_PX}px, var(--rest), 50vh - 24px); padding: 0;
+    overflow: hidden auto; overscroll-behavior: contain;
     border: 1px solid #8886; border-radius: 8px; background: Canvas; color: CanvasText; box-shadow: 0 4px 16px #0003;
     font-size: 14px; font-weight: 400; text-align: start; cursor: default; outline-offset: -1px;
   }
@@ -52,8 +55,11 @@ export class UserList {
   // A hub can allow offsets but not anchors. The list then scrolls without them.
   #anchorError: Error | undefined;
 
-  /** @param first Shown until the server's rows arrive, and instead of them if it rejects the query. */
-  constructor(button: HTMLElement, first: FirstUsers, locale: string, closed: () => void) {
+  /**
+   * @param first Shown until the server's rows arrive, and instead of them if it rejects the query.
+   * @param firstRow The index at which a list opens if it is too long to show at once.
+   */
+  constructor(button: HTMLElement, first: FirstUsers, firstRow: number, locale: string, closed: () => void) {
     this.#button = button;
     this.#closed = closed;
     button.getRootNode().appendChild(this.#popup);
@@ -64,7 +70,15 @@ export class UserList {
     addEventListener("keydown", this.#closeOnEscape, options);
     this.#popup.addEventListener("click", consume);
     this.#useFirst(first);
+
+    // A popup that is higher than the remaining rows could not scroll the first of them to its top.
+    if (first.count * ROW_PX > HEIGHT_PX) {
+      this.#popup.style.setProperty("--rest", `${Math.max(first.count - firstRow, ROWS_MIN) * ROW_PX + 2}px`);
+    }
+
     this.render(locale);
+    this.#popup.scrollTop = firstRow * ROW_PX;
+    this.render(locale); // Requests the rows at that position, instead of those at the top.
     this.#follower.start();
     this.#popup.focus({ preventScroll: true });
   }

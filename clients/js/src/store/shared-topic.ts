@@ -42,6 +42,9 @@ export interface HookRequest {
   mode: Mode;
   key?: string | undefined;
   metaJson?: string | undefined;
+
+  /** Rewords a rejection for the log. */
+  explain?: (error: RefusedError | undefined) => RefusedError | undefined;
   onMessage?: (message: TopicMessage) => void;
   onMissed?: () => void;
   onSubscribed?: () => void;
@@ -60,7 +63,7 @@ export class SharedTopic {
   #users = LOADING.users;
   #isDenied = false;
 
-  constructor({ topics, internalLog: log }: PresenceClient, { topic: name, mode }: HookRequest, notify: () => void) {
+  constructor({ topics, internalLog: log }: PresenceClient, { topic: name, mode, explain }: HookRequest, notify: () => void) {
     const topic = (this.#topic = topics.getOrAdd(name));
     this.#log = log;
     this.#notify = notify;
@@ -69,9 +72,10 @@ export class SharedTopic {
       {
         synced: () => this.#synced(),
         statusChanged: () => {
-          log.failure(`The subscription to ${JSON.stringify(name)}`, this.#request.error, { isObserved: false });
+          const { error } = this.#request;
+          log.failure(`The subscription to ${JSON.stringify(name)}`, explain?.(error) ?? error, { isObserved: false });
           // An error hides the list, unless the server has accepted the join or watch (`serves`) and only rejected a meta update.
-          this.#isDenied = this.#request.error !== undefined && !topic.serves(this.#request);
+          this.#isDenied = error !== undefined && !topic.serves(this.#request);
           this.#publish();
         },
         message: message => this.#hooks.forEach(hook => log.guard(() => hook.onMessage?.(message))),
