@@ -7,8 +7,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace PresenceTracker;
 
 /// <summary>
-/// Builds the JSON options for an application's metas and payloads. The tracker and the client for .NET compile this file too, so that a
-/// value has the same JSON on both sides. It needs reflection.
+/// Builds the JSON options for an application's metas and payloads. The client for .NET compiles this file too, so that a value has the
+/// same JSON on both sides. It needs reflection.
 /// </summary>
 internal static class ApplicationJson
 {

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace PresenceTracker;
 
-/// <summary>Deserializes JSON that any client may have written. The tracker compiles this file too.</summary>
+/// <summary>Deserializes JSON that any client may have written.</summary>
 internal static class UntrustedJson
 {
     /// <returns>False if the JSON is null or does not match the type.</returns>

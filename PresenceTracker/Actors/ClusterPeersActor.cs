@@ -1,5 +1,6 @@
 using Akka.Cluster;
 using static Akka.Cluster.ClusterEvent;
+using Member = Akka.Cluster.Member;
 
 namespace PresenceTracker.Actors;
 
