@@ -30,6 +30,9 @@ public sealed class LastSeenPart
     // A report and this node's own observation that are this close count as the same leave.
     private const long SameLeaveWithin = TimeSpan.TicksPerSecond;
 
+    // A report normally arrives within this time after this node has seen the leave.
+    private const long ReportDueWithin = 3 * TimeSpan.TicksPerSecond;
+
     // A stopping node reports its presences at most this long before it leaves.
     private const long HandoverWithin = 5 * TimeSpan.TicksPerSecond;
 
@@ -76,8 +79,8 @@ public sealed class LastSeenPart
     /// <summary>Returns when the key was last seen, in UTC ticks; null if that is unknown.</summary>
     public long? Find(string key)
     {
-        var (shared, seen) = (DepartureOf(key), _unreported.TimeOf(key));
-        var at = seen > shared.LeftAt + SameLeaveWithin ? seen : shared.At;
+        var shared = DepartureOf(key);
+        var at = _unreported.Find(key) is { } seen && !IsReportOf(seen, shared) ? seen.At : shared.At;
         return at > 0 ? at : null;
     }
 
@@ -246,6 +249,12 @@ public sealed class LastSeenPart
         if (reason != LeaveReason.NodeLeft || rank < since || Math.Abs(aliveAt - rank) > HandoverWithin)
             Replace(key, listedAt, aliveAt, hasTimedOut: aliveAt < now, now);
     }
+
+    // A row from well before the leave is either its report, if this node saw the leave late, or that of the user's other device. In the
+    // second case, a later report would have replaced it once one is due.
+    private bool IsReportOf(SeenLeave seen, LastSeenValue row) =>
+        seen.At <= row.LeftAt + SameLeaveWithin
+        || (row.Rank >= seen.Since && seen.At <= row.LeftAt + _options.SilenceMax.Ticks && _utcNow() - seen.At > ReportDueWithin);
 
     private void AwaitReport(string key, SeenLeave leave, long now)
     {

@@ -17,8 +17,8 @@ internal sealed class UnreportedLeaves
 
     public void Add(string key, SeenLeave leave) => _young[key] = leave;
 
-    /// <returns>When this node last saw the key leave, in UTC ticks; 0 if that was not recently.</returns>
-    public long TimeOf(string key) => _young.TryGetValue(key, out var leave) || _old.TryGetValue(key, out leave) ? leave.At : 0;
+    /// <returns>The key's last leave that this node saw; null if that was not recently.</returns>
+    public SeenLeave? Find(string key) => _young.TryGetValue(key, out var leave) || _old.TryGetValue(key, out leave) ? leave : null;
 
     /// <summary>Begins a new generation. Returns the expired one, so that the caller can write the times that no node reported.</summary>
     public IEnumerable<KeyValuePair<string, SeenLeave>> Rotate()
