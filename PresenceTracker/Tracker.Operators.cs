@@ -106,32 +106,40 @@ public sealed partial class Tracker
     public Task<HoldersResult> DisconnectAsync(string key, string reason = "", CancellationToken cancellationToken = default)
     {
         Settings.CheckKey(key);
-        var nodes = Directory.Nodes.Where(node => node.State is MemberState.Up or MemberState.Suspect).Select(node => node.Record.Node);
-        var connections = nodes.Append(Self).Select(node => UserConnections.ToDisconnect(node, key));
-
-        // A large request is split into several messages. The kick by user id must be in the first, before the client can reconnect.
-        return RemoveAsync(connections.Concat(GetAllByKey(key)), reason, disconnect: true, cancellationToken);
+        return FindAndRemoveAsync(topic: null, () => GetAllByKey(key), reason, disconnect: true, cancellationToken, user: key);
     }
 
     /// <summary>Ends all presences of a key in a topic, regardless of their owners and nodes.</summary>
+    /// <remarks>
+    /// This includes a presence whose track call has just returned on another node, so the call first waits up to 1 second for the other
+    /// nodes. The owner can track a presence again. The next renewal of a lease does so.
+    /// </remarks>
     /// <inheritdoc cref="RemoveAsync"/>
-    public Task<HoldersResult> UntrackKeyAsync(
-        string topic,
-        string key,
-        string reason = "",
-        CancellationToken cancellationToken = default
-    ) => RemoveAsync(GetAllByKey(topic, key), reason, disconnect: false, cancellationToken);
+    public Task<HoldersResult> UntrackKeyAsync(string topic, string key, string reason = "", CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(topic);
+        ArgumentNullException.ThrowIfNull(key);
+        return FindAndRemoveAsync(topic, () => GetAllByKey(topic, key), reason, disconnect: false, cancellationToken);
+    }
 
     /// <summary>Ends all presences of a key in all topics, regardless of their owners and nodes.</summary>
-    /// <inheritdoc cref="RemoveAsync"/>
-    public Task<HoldersResult> UntrackKeyEverywhereAsync(string key, string reason = "", CancellationToken cancellationToken = default) =>
-        RemoveAsync(GetAllByKey(key), reason, disconnect: false, cancellationToken);
+    /// <inheritdoc cref="UntrackKeyAsync"/>
+    public Task<HoldersResult> UntrackKeyEverywhereAsync(string key, string reason = "", CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        return FindAndRemoveAsync(topic: null, () => GetAllByKey(key), reason, disconnect: false, cancellationToken);
+    }
 
     /// <summary>Ends all presences of an owner on all nodes. This scans every presence in the cluster.</summary>
     /// <param name="owner">A value of <see cref="Presence.Owner"/>, such as <c>connection:ID</c> or <c>lease:NAME</c>.</param>
-    /// <inheritdoc cref="RemoveAsync"/>
-    public Task<HoldersResult> UntrackOwnerAsync(string owner, string reason = "", CancellationToken cancellationToken = default) =>
-        RemoveAsync(GetByOwner(owner).Concat(GetInvisibleByOwner(owner)), reason, disconnect: false, cancellationToken);
+    /// <inheritdoc cref="UntrackKeyAsync"/>
+    public Task<HoldersResult> UntrackOwnerAsync(string owner, string reason = "", CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(owner);
+        return FindAndRemoveAsync(topic: null, Find, reason, disconnect: false, cancellationToken);
+
+        IEnumerable<Presence> Find() => GetByOwner(owner).Concat(GetInvisibleByOwner(owner));
+    }
 
     /// <summary>Returns the presences of a key in all topics.</summary>
     public IReadOnlyList<Presence> GetByKey(string key) => [.. TopicsOf(key).SelectMany(topic => GetByKey(topic, key))];
@@ -151,6 +159,31 @@ public sealed partial class Tracker
     /// <exception cref="LimitExceededException">Too many calls are waiting for other nodes.</exception>
     public Task<HoldersResult> RefreshAsync(string key, CancellationToken cancellationToken = default) =>
         _leases.SendToHoldersAsync(HolderAction.Refresh, GetByKey(key), text: "", cancellationToken);
+
+    /// <summary>Like <see cref="RemoveAsync"/>, but also finds the presences whose track calls have just returned on other nodes.</summary>
+    /// <param name="topic">The topic of those presences; null if they can be in any.</param>
+    /// <param name="user">A user whose other connections close too, also those without a presence.</param>
+    internal Task<HoldersResult> FindAndRemoveAsync(
+        string? topic,
+        Func<IEnumerable<Presence>> find,
+        string reason,
+        bool disconnect,
+        CancellationToken cancellationToken,
+        string? user = null
+    )
+    {
+        if (user is not null)
+            Settings.CheckKey(user);
+
+        // A large request is split into several messages. The kick by user id must be in the first, before the client can reconnect.
+        var live = Directory.LiveNodeEffects.Select(up => up.Node.Node).Append(Self);
+        var connections = user is null ? [] : live.Select(node => UserConnections.ToDisconnect(node, user));
+        return _leases.RemoveWhenCaughtUpAsync(
+            topic,
+            () => RemoveAsync(connections.Concat(find()), reason, disconnect, cancellationToken),
+            cancellationToken
+        );
+    }
 
     private static void CheckReason(string reason)
     {

@@ -191,10 +191,13 @@ public sealed partial class Tracker
     }
 
     /// <summary>Removes a presence immediately, without the delay (leave grace) that applies when a connection is lost.</summary>
-    /// <remarks>A lease is removed on whichever node holds it.</remarks>
+    /// <remarks>
+    /// A lease is removed on whichever node holds it, even if its track call has only just returned there. To find it, the call waits up to
+    /// 1 second for the other nodes.
+    /// </remarks>
     /// <returns>
-    /// <see cref="TrackStatus.Untracked"/>, <see cref="TrackStatus.NotTracked"/>, or <see cref="TrackStatus.Unanswered"/> if the node that
-    /// holds the lease did not respond within 1 second.
+    /// <see cref="TrackStatus.Untracked"/>, <see cref="TrackStatus.NotTracked"/>, or <see cref="TrackStatus.Unanswered"/> if a node that
+    /// holds or may hold the lease did not respond within 1 second.
     /// </returns>
     /// <exception cref="LimitExceededException">
     /// The topic, key or owner is too long, or too many calls are waiting for this node or for others.

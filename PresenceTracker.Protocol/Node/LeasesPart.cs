@@ -48,6 +48,12 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
             case ForwardedStep step:
                 Forward(step, context);
                 break;
+            case CatchUpRequest catchUp:
+                catchUp.Begin(_haveShardsStarted ? shardCount : 0, options.AnswerWait, context);
+                break;
+            case CatchUpRequest.ShardCompleted(var catchUp, var behind):
+                catchUp.OnShardCompleted(behind);
+                break;
             case ShardResult served:
                 OnShardResult(served, context);
                 break;
@@ -80,6 +86,8 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
             context.Execute(new LeaseEffect.ReportViolation(LeaseViolation.MalformedRequest, from));
         else if (_haveShardsStarted)
             context.Tell(Part.Shard0 + message.Shard, new HandoverMessageReceived(from, message, nextRef));
+        else if (message is HandoverMessage.Offer { Leases: [] } question)
+            context.Execute(new LeaseEffect.SendMessage(from, PeerCatchUp.EmptyAnswer(question, self, context.Now)));
 
         bool IsLeaseOfShard(OfferedLease lease) =>
             LeaseHandover.AppliesTo(lease.Id) && StableHash.ShardOf(lease.Id.Topic, shardCount) == message.Shard;

@@ -1,6 +1,7 @@
 using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.LastSeen;
+using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Replication;
 
@@ -27,6 +28,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     private ShardRequests _requests = new(_ => []);
     private List<ShardRequest> _unanswered = [];
     private LeaseHandover? _handover;
+    private PeerCatchUp? _catchUp;
     private object? _currentMessage;
     private bool _isHandling;
 
@@ -44,6 +46,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         {
             Core = null;
             _handover?.Stop(context);
+            _catchUp?.Stop(context);
             TakeUnanswered().ForEach(request => request.Fail(new RequestFault.StaysDown(identity.Shard), context));
             return;
         }
@@ -51,6 +54,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         _effects.Clear();
         Core = new ReplicationCore(options, identity.BeginEpoch(), published());
         _handover?.BeginEpoch(Core);
+        _catchUp?.BeginEpoch();
         Handle(new ReplicationInput.Started(), context);
 
         // If the epoch crashes before this line, these requests wait for the next epoch.
@@ -106,8 +110,16 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
             case HandoverMessageReceived(var from, HandoverMessage.ProgressRequest(var replica), _):
                 HandoverPeers.Send(from, new HandoverMessage.Progress(replica, Core!.Set.PositionOf(replica)?.Context ?? 0), context);
                 break;
-            case HandoverMessageReceived or RelayedStep or LeaseHandover.Tick:
+            case HandoverMessageReceived or RelayedStep or LeaseHandover.Tick or PeerCatchUp.Tick:
                 _handover?.Receive(message, context);
+                _catchUp?.Receive(message, Core!, context);
+                break;
+            case CatchUpRequest request:
+                _catchUp ??= new PeerCatchUp(identity.Shard, request.Step.Directory, request.WaitMax, ~identity.Node.Incarnation.ProcessId);
+                _catchUp.Receive(message, Core!, context);
+                break;
+            case LeaseInput.ResendLeaseEnds:
+                context.Tell(Part.Leases, message);
                 break;
             default:
                 throw InvariantViolationException.UnknownMessage(this, message);
@@ -178,7 +190,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     }
 
     /// <summary>Answers the sender of a message that the shard will not handle, if the sender waits for a response.</summary>
-    private static void FailMessage(object? message, RequestFault fault, IPartContext context)
+    private void FailMessage(object? message, RequestFault fault, IPartContext context)
     {
         switch (message)
         {
@@ -190,6 +202,12 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 break;
             case LeaseHandoverRequested requested:
                 requested.Complete(0); // Other nodes no longer list the presences of a shard that stays down.
+                break;
+            case CatchUpRequest catchUp:
+                catchUp.Complete([], context);
+                break;
+            case HandoverMessageReceived(var from, HandoverMessage.Offer offer, _) when fault is RequestFault.StaysDown:
+                HandoverPeers.Send(from, PeerCatchUp.EmptyAnswer(offer, identity.Node, context.Now) with { IsStopping = true }, context);
                 break;
             case DeparturesRequested:
                 context.Tell(Part.LastSeen, new ShardDepartures([], []));
@@ -230,8 +248,11 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         _effects.Clear();
         NotifyOwners(context);
         _isHandling = false;
-        if (input is not ReplicationInput.Ended)
-            _handover?.Advance(now, context);
+        if (input is ReplicationInput.Ended)
+            return;
+
+        _handover?.Advance(now, context);
+        _catchUp?.Advance(Core, now, context);
     }
 
     private void Execute(ReplicationEffect effect, IPartContext context)
@@ -257,8 +278,11 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
             case ReplicationEffect.EndedAutomatically(var id):
                 _requests.RecordEnded(id);
                 break;
+            case ReplicationEffect.ResendLeaseEnds(var holder, var ends) { After.Ticks: > 0 } later:
+                context.Schedule(new LeaseInput.ResendLeaseEnds(holder, ends), later.After);
+                break;
             case ReplicationEffect.ResendLeaseEnds(var holder, var ends):
-                context.Tell(Part.Leases, new Leases.LeaseInput.ResendLeaseEnds(holder, ends));
+                context.Tell(Part.Leases, new LeaseInput.ResendLeaseEnds(holder, ends));
                 break;
             case ReplicationEffect.ScheduleTimer(var timer, var after) when after <= TimeSpan.Zero:
                 context.Tell(Part.Shard0 + identity.Shard, new ReplicationInput.TimerFired(timer));

@@ -18,9 +18,102 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
 
     private readonly string _self = directory.Self.Address;
 
-    /// <summary>Yields up to three steps: renewals at other holders, all else locally, then ends and updates at other holders.</summary>
+    /// <summary>
+    /// Yields the steps of a write: renewals at other holders, all else locally, then ends and updates at other holders. If leases end, it
+    /// then catches up with the peers, and ends them at the holders that it did not know.
+    /// </summary>
     /// <param name="results">Receives the results in the order of the operations.</param>
-    public IEnumerable<WriteStep> Write(IReadOnlyList<WriteOperation> operations, TrackResult?[] results)
+    public IEnumerable<WriteStep> Write(IReadOnlyList<WriteOperation> operations, TrackResult?[] results) =>
+        operations.Any(operation => operation is WriteOperation.EndLease)
+            ? WriteAndCatchUp(operations, results)
+            : WriteAsListed(operations, results);
+
+    /// <summary>Returns the step after which this node lists what its peers have acknowledged; null if there are no peers.</summary>
+    /// <param name="topics">Null for all topics.</param>
+    internal WriteStep.CatchUp? CatchUp(IEnumerable<string>? topics) =>
+        PeerCatchUp.PeersIn(directory).Any() ? new WriteStep.CatchUp(directory, topics) : null;
+
+    /// <summary>Asks the holders of the presences, including this node, to remove or refresh them, regardless of their owner.</summary>
+    /// <param name="presences">The presences as readers of this node see them.</param>
+    /// <param name="holderCall">The action, without ids. The step's <c>LeaseCall.End</c> calls only carry those, and never run.</param>
+    /// <param name="results">Receives the results in the order of the presences; null where the holder has not answered.</param>
+    public IEnumerable<WriteStep> CallHolders(HolderCall holderCall, IReadOnlyList<Presence> presences, TrackResult?[] results)
+    {
+        var callsToHolders = presences.Select((presence, index) => (index, presence.Node, LeaseCall.End(presence.Id)));
+        if (WriteStep.AtHolders.Of(callsToHolders, holderCall) is not { } atHolders)
+            yield break;
+
+        yield return atHolders;
+        atHolders.Answers.CopyTo(results, 0);
+        if (holderCall.Action == HolderAction.Refresh)
+            yield break;
+
+        // First fallback: end the unanswered leases with plain lease requests. This node remembers such an end, and sends it to a
+        // disconnected holder when it returns.
+        var ends = presences.Select(presence => WriteOperation.EndOf(presence.Id)).ToList();
+        var unanswered = Enumerable
+            .Range(0, ends.Count)
+            .Where(index => results[index] is null && ends[index] is WriteOperation.EndLease)
+            .ToList();
+        var ended = new TrackResult?[unanswered.Count];
+        foreach (var step in WriteAsListed([.. unanswered.Select(index => ends[index])], ended))
+            yield return step;
+        for (var i = 0; i < ended.Length; i++)
+            results[unanswered[i]] = ended[i] is { Status: TrackStatus.Untracked } ? ended[i] : null;
+
+        // Second fallback: a departed node cannot end its presences, and all nodes keep listing those with a leave grace (time for the user
+        // to reconnect). So ask all live nodes to remove their copies. That counts as ended if this node answers and the holder is gone.
+        var held = Enumerable.Range(0, ends.Count).Where(i => results[i] is null && presences[i].LeaveGrace > TimeSpan.Zero).ToList();
+        var live = directory.LiveNodeEffects.Select(up => up.Node.Node).Prepend(directory.Self);
+        var calls =
+            from node in live.Except(held.Select(index => presences[index].Node))
+            from index in held
+            select (index, node, LeaseCall.End(presences[index].Id));
+        if (WriteStep.AtHolders.Of(calls, holderCall with { Action = HolderAction.Remove }) is not { } atAll)
+            yield break;
+
+        yield return atAll;
+        foreach (var ((index, node, _), answer) in atAll.Calls.Zip(atAll.Answers))
+        {
+            if (node.Address == _self && answer is not null && !directory.IsLive(presences[index].Node))
+                results[index] = new TrackResult(TrackStatus.Untracked, null);
+        }
+    }
+
+    // The catch-up comes last, so that it delays neither the end of a listed lease nor the caller's later writes.
+    private IEnumerable<WriteStep> WriteAndCatchUp(IReadOnlyList<WriteOperation> operations, TrackResult?[] results)
+    {
+        SortedSet<(int Index, NodeId Holder)> asked = [];
+        SortedSet<NodeId> silent = [];
+        foreach (var step in WriteAsListed(operations, results))
+        {
+            yield return step;
+            if (step is WriteStep.AtHolders done)
+            {
+                asked.UnionWith(done.Calls.Select(call => (call.Index, call.Holder)));
+                silent.UnionWith(done.Calls.Where((_, index) => done.Answers[index] is null).Select(call => call.Holder));
+            }
+        }
+
+        var ends = Enumerable.Range(0, operations.Count).Where(index => operations[index] is WriteOperation.EndLease).ToList();
+        if (CatchUp(ends.Select(index => operations[index].Id.Topic)) is not { } catchUp)
+            yield break;
+
+        catchUp.Silent.UnionWith(silent);
+        yield return catchUp;
+        var unasked = RemoteEndsAndUpdatesOf(operations, results).Where(one => one.Call.IsEnd && !asked.Contains((one.Index, one.Holder)));
+        if (WriteStep.AtHolders.Of(unasked) is { } remote)
+        {
+            yield return remote;
+            Merge(remote, results);
+        }
+
+        // A peer that has not responded may hold the lease.
+        foreach (var index in ends.Where(index => catchUp.Behind.Count > 0 && results[index] is { Status: TrackStatus.NotTracked }))
+            results[index] = Unanswered;
+    }
+
+    private IEnumerable<WriteStep> WriteAsListed(IReadOnlyList<WriteOperation> operations, TrackResult?[] results)
     {
         // If the holder has withdrawn, does not answer or no longer has the lease, the result stays null, so the local step takes it over.
         if (RenewalsOf(operations).ToList() is { Count: > 0 } calls)
@@ -51,55 +144,7 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
         if (WriteStep.AtHolders.Of(RemoteEndsAndUpdatesOf(operations, results)) is { } remote)
         {
             yield return remote;
-            foreach (var (call, answer) in remote.Calls.Zip(remote.Answers))
-                results[call.Index] = Combine(results[call.Index]!.Value, answer);
-        }
-    }
-
-    /// <summary>Asks the holders of the presences, including this node, to remove or refresh them, regardless of their owner.</summary>
-    /// <param name="presences">The presences as readers of this node see them.</param>
-    /// <param name="holderCall">The action, without ids. The step's <c>LeaseCall.End</c> calls only carry those, and never run.</param>
-    /// <param name="results">Receives the results in the order of the presences; null where the holder has not answered.</param>
-    public IEnumerable<WriteStep> CallHolders(HolderCall holderCall, IReadOnlyList<Presence> presences, TrackResult?[] results)
-    {
-        var callsToHolders = presences.Select((presence, index) => (index, presence.Node, LeaseCall.End(presence.Id)));
-        if (WriteStep.AtHolders.Of(callsToHolders, holderCall) is not { } atHolders)
-            yield break;
-
-        yield return atHolders;
-        atHolders.Answers.CopyTo(results, 0);
-        if (holderCall.Action == HolderAction.Refresh)
-            yield break;
-
-        // First fallback: end the unanswered leases with plain lease requests. This node remembers such an end, and sends it to a
-        // disconnected holder when it returns.
-        var ends = presences.Select(presence => WriteOperation.EndOf(presence.Id)).ToList();
-        var unanswered = Enumerable
-            .Range(0, ends.Count)
-            .Where(index => results[index] is null && ends[index] is WriteOperation.EndLease)
-            .ToList();
-        var ended = new TrackResult?[unanswered.Count];
-        foreach (var step in Write([.. unanswered.Select(index => ends[index])], ended))
-            yield return step;
-        for (var i = 0; i < ended.Length; i++)
-            results[unanswered[i]] = ended[i] is { Status: TrackStatus.Untracked } ? ended[i] : null;
-
-        // Second fallback: a departed node cannot end its presences, and all nodes keep listing those with a leave grace (time for the user
-        // to reconnect). So ask all live nodes to remove their copies. That counts as ended if this node answers and the holder is gone.
-        var held = Enumerable.Range(0, ends.Count).Where(i => results[i] is null && presences[i].LeaveGrace > TimeSpan.Zero).ToList();
-        var live = directory.LiveNodeEffects.Select(up => up.Node.Node).Prepend(directory.Self);
-        var calls =
-            from node in live.Except(held.Select(index => presences[index].Node))
-            from index in held
-            select (index, node, LeaseCall.End(presences[index].Id));
-        if (WriteStep.AtHolders.Of(calls, holderCall with { Action = HolderAction.Remove }) is not { } atAll)
-            yield break;
-
-        yield return atAll;
-        foreach (var ((index, node, _), answer) in atAll.Calls.Zip(atAll.Answers))
-        {
-            if (node.Address == _self && answer is not null && !directory.IsLive(presences[index].Node))
-                results[index] = new TrackResult(TrackStatus.Untracked, null);
+            Merge(remote, results);
         }
     }
 
@@ -122,7 +167,10 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
         }
     }
 
-    private IEnumerable<(int, NodeId, LeaseCall)> RemoteEndsAndUpdatesOf(IReadOnlyList<WriteOperation> operations, TrackResult?[] results)
+    private IEnumerable<(int Index, NodeId Holder, LeaseCall Call)> RemoteEndsAndUpdatesOf(
+        IReadOnlyList<WriteOperation> operations,
+        TrackResult?[] results
+    )
     {
         for (var index = 0; index < operations.Count; index++)
         {
@@ -157,6 +205,12 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
         return newest?.Node;
     }
 
+    private static void Merge(WriteStep.AtHolders step, TrackResult?[] results)
+    {
+        foreach (var (call, answer) in step.Calls.Zip(step.Answers))
+            results[call.Index] = Combine(results[call.Index]!.Value, answer);
+    }
+
     /// <summary>Merges one more holder's response. A missing answer wins over any result, which wins over <c>NotTracked</c>.</summary>
     private static TrackResult Combine(TrackResult result, TrackResult? answer) =>
         answer switch
@@ -165,31 +219,4 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
             { Status: TrackStatus.NotTracked } => result,
             { } done => result.Status == TrackStatus.Unanswered ? result : done,
         };
-}
-
-/// <summary>A step of <see cref="WriteSteps"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record WriteStep
-{
-    private WriteStep() { }
-
-    /// <summary>A step that the shards of this node execute.</summary>
-    public sealed record Local(IReadOnlyList<WriteOperation> Operations) : WriteStep
-    {
-        /// <summary>The results, in the order of the operations.</summary>
-        public IReadOnlyList<TrackResult> Results { get; set; } = [];
-    }
-
-    /// <summary>A step that <see cref="LeasesPart"/> forwards to the nodes that hold the presences.</summary>
-    /// <param name="Calls">At least one call. Each has the index of the caller's operation.</param>
-    /// <param name="HolderCall">An action to apply to the presences, regardless of their owner; null to execute the calls instead.</param>
-    public sealed record AtHolders(ImmutableArray<(int Index, NodeId Holder, LeaseCall Call)> Calls, HolderCall? HolderCall = null)
-        : WriteStep
-    {
-        /// <summary>The responses, in the order of the calls. Null if the holder has not answered; it may still execute the call.</summary>
-        public TrackResult?[] Answers { get; } = new TrackResult?[Calls.Length];
-
-        internal static AtHolders? Of(IEnumerable<(int Index, NodeId Holder, LeaseCall Call)> calls, HolderCall? holderCall = null) =>
-            calls.ToImmutableArray() is { IsEmpty: false } all ? new AtHolders(all, holderCall) : null;
-    }
 }

@@ -17,6 +17,10 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
     // Two offers of one renewal can differ by a message's delay. A caller's next renewal follows an unrelayed write by at least 0.5 s.
     private static readonly TimeSpan OfferClockError = TimeSpan.FromMilliseconds(250);
 
+    // The call that ends a lease catches up with the peers for up to 1 s, and then ends what it finds. If a resent end came first, that call
+    // would report that there was no lease.
+    private static readonly TimeSpan EndCallTime = TimeSpan.FromSeconds(1.5);
+
     private readonly LookupTable<PresenceId, (MonotonicTime At, TimeSpan Duration)> _renewals = new();
     private readonly EndedLeases _ended = new(options.EndedLeasesMax, options.EndedLeasesKeptFor);
     private int _forgotten;
@@ -141,7 +145,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
     {
         // The check avoids about 10 ms of JIT compilation for the query when the first peer joins.
         if (!_ended.IsEmpty)
-            ResendEnds(holder, set.Replicas.PresencesAt(holder.Address, _ended.Ids(now)), now, effects);
+            ResendEnds(holder, set.Replicas.PresencesAt(holder.Address, _ended.Ids(now)), ageMin: default, now, effects);
     }
 
     /// <summary>Sets the last-seen times of the local leases that another node has taken over in this batch.</summary>
@@ -167,7 +171,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
                 .Select(change => change.Presence);
             foreach (var ofHolder in listed.GroupBy(presence => presence.Node))
             {
-                ResendEnds(ofHolder.Key, ofHolder, now, effects);
+                ResendEnds(ofHolder.Key, ofHolder, EndCallTime, now, effects);
             }
         }
 
@@ -213,15 +217,14 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
         return (track with { Since = listed.SinceUnixSeconds }, staysThere ? listed.Term - 1 : term);
     }
 
-    private void ResendEnds(NodeId holder, IEnumerable<Presence> held, MonotonicTime now, List<ReplicationEffect> effects)
+    /// <param name="ageMin">A more recent end is resent when it has reached this age.</param>
+    private void ResendEnds(NodeId holder, IEnumerable<Presence> held, TimeSpan ageMin, MonotonicTime now, List<ReplicationEffect> effects)
     {
-        ImmutableArray<LeaseEnd> ends =
-        [
-            .. held.Select(presence => _ended.EndOf(presence.Id, presence.Term, now)).OfType<LeaseEnd>().Distinct(),
-        ];
-        if (!ends.IsEmpty)
+        var ends = held.Select(presence => _ended.EndOf(presence.Id, presence.Term, now)).OfType<LeaseEnd>().Distinct();
+        foreach (var alike in ends.GroupBy(end => now - end.At < ageMin))
         {
-            effects.Add(new ReplicationEffect.ResendLeaseEnds(holder, ends));
+            var after = alike.Key ? alike.Max(end => end.At) + ageMin - now : TimeSpan.Zero;
+            effects.Add(new ReplicationEffect.ResendLeaseEnds(holder, [.. alike]) { After = after });
         }
     }
 }

@@ -39,7 +39,10 @@ public abstract record ReplicationEffect : IPartMessage
     /// <summary>
     /// Have the lease core ask that node to end these leases. They were ended while it was unreachable, and it may still hold them.
     /// </summary>
-    public sealed record ResendLeaseEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : ReplicationEffect;
+    public sealed record ResendLeaseEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : ReplicationEffect
+    {
+        internal TimeSpan After { get; init; }
+    }
 
     /// <summary>Count this many lease ends as forgotten early, because more arrived than the shard can remember.</summary>
     public sealed record ReportLeaseEndsDropped(int Count) : ReplicationEffect;

@@ -66,17 +66,19 @@ internal static class OperatorEndpoints
         // Where no API key is configured any user can call this, and must not be able to lift a ban. Bans are stored as presences in a
         // reserved topic, which Bans.Check rejects.
         var isOperator = request.IsAdminPage || request.HasApiKey;
-        foreach (var presence in isOperator ? [] : Find(topic, key, owner, request.Tracker, allowTopicOnly: false))
+        IEnumerable<Presence> FindAllowed()
         {
-            Bans.Check(request.Tracker, presence.Topic, key: null);
+            var found = Find(topic, key, owner, request.Tracker, allowTopicOnly: false);
+            foreach (var presence in isOperator ? [] : found)
+                Bans.Check(request.Tracker, presence.Topic, key: null);
+            return found;
         }
 
         var closesConnections = QueryParameters.IsSet(disconnect, "disconnect");
-        var found = Find(topic, key, owner, request.Tracker, allowTopicOnly: false);
-        var result =
-            closesConnections && key is not null && topic is null && owner is null
-                ? await request.Tracker.DisconnectAsync(key, reason ?? "", request.Aborted).ConfigureAwait(false)
-                : await request.Tracker.RemoveAsync(found, reason ?? "", closesConnections, request.Aborted).ConfigureAwait(false);
+        var kickedUser = closesConnections && topic is null && owner is null ? key : null;
+        var result = await request
+            .Tracker.FindAndRemoveAsync(topic, FindAllowed, reason ?? "", closesConnections, request.Aborted, kickedUser)
+            .ConfigureAwait(false);
         if (result.Unanswered.Count == 0)
             return TypedResults.Ok(new EndedPresences(result.Count));
 

@@ -15,19 +15,26 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
             );
         });
 
-    /// <summary>Applies a moderation action to all of the owner's presences that this node lists, by contacting their holders.</summary>
-    public void Order(HolderAction action, string owner, Action? completed = null) =>
-        node.Call(() =>
-        {
-            var listed = node
-                .Shards.SelectMany(shard => shard.View.AllTopics)
-                .SelectMany(topic => topic)
-                .Where(presence => presence.Owner == owner)
-                .ToList();
-            Run(_steps.CallHolders(new HolderCall(action, [], "moderated"), listed, new TrackResult?[listed.Count]).GetEnumerator(), _ =>
-                completed?.Invoke()
-            );
-        });
+    /// <summary>Applies a moderation action to all of the owner's presences, by contacting their holders.</summary>
+    /// <param name="completed">Called with the number of presences that the action has ended or refreshed.</param>
+    public void Order(HolderAction action, string owner, Action<int>? completed = null) =>
+        node.Call(() => Run(StepsOf(action, owner, completed).GetEnumerator(), _ => { }));
+
+    private IEnumerable<WriteStep> StepsOf(HolderAction action, string owner, Action<int>? completed)
+    {
+        if (action != HolderAction.Refresh && _steps.CatchUp(topics: null) is { } catchUp)
+            yield return catchUp;
+
+        var listed = node
+            .Shards.SelectMany(shard => shard.View.AllTopics)
+            .SelectMany(topic => topic)
+            .Where(presence => presence.Owner == owner)
+            .ToList();
+        var results = new TrackResult?[listed.Count];
+        foreach (var step in _steps.CallHolders(new HolderCall(action, [], "moderated"), listed, results))
+            yield return step;
+        completed?.Invoke(results.Count(result => result is { Status: not TrackStatus.NotTracked }));
+    }
 
     private void Run(IEnumerator<WriteStep> steps, Action<bool> completed)
     {
@@ -50,6 +57,9 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
                 break;
             case WriteStep.AtHolders there:
                 node.Tell(Part.Leases, Forward(there, () => Run(steps, completed)));
+                break;
+            case WriteStep.CatchUp catchUp:
+                node.Tell(Part.Leases, new CatchUpRequest(catchUp, () => node.Call(() => Run(steps, completed))));
                 break;
         }
     }

@@ -76,7 +76,7 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
                 // A ban ends its user's presences with this call.
                 (lease.HasEnded, lease.WrittenAt) = (true, null);
                 cluster.Trace.Write(node, $"bans {lease.Id}");
-                node.Forwarding.Order(HolderAction.Disconnect, lease.Id.Owner, () => lease.WrittenAt = cluster.Events.Now);
+                node.Forwarding.Order(HolderAction.Disconnect, lease.Id.Owner, _ => lease.WrittenAt = cluster.Events.Now);
                 break;
             case 2 or 3:
                 lease.Meta = NextMeta();

@@ -246,12 +246,6 @@ public sealed class LeaseHandoverTests : VirtualHostsTest
     private static List<string> WarningsIn(RecordingLoggerProvider log) =>
         [.. log.Entries.Select(entry => entry.Text).Where(text => text.Contains("Failed to hand over", StringComparison.Ordinal))];
 
-    private async Task<T> ResultAsync<T>(Task<T> call)
-    {
-        await Time.RunAsync(call);
-        return await call;
-    }
-
     // The peer does not have the option.
     private async Task<(JobHost Host, Tracker Peer)> StartPairAsync()
     {

@@ -38,6 +38,12 @@ public abstract class VirtualNodesTest : IAsyncLifetime
         return resource;
     }
 
+    private protected async Task<T> ResultAsync<T>(Task<T> call)
+    {
+        await Time.RunAsync(call);
+        return await call;
+    }
+
     private protected PresenceNode StartNode(Action<PresenceTrackerOptions> configure, string hocon = "")
     {
         var options = new PresenceTrackerOptions

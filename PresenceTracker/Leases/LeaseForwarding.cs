@@ -43,6 +43,29 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
         );
     }
 
+    /// <summary>Runs a removal once this node lists the presences that its peers have acknowledged, so that it finds them too.</summary>
+    /// <param name="topic">Null if the removal concerns all topics.</param>
+    public async Task<HoldersResult> RemoveWhenCaughtUpAsync(
+        string? topic,
+        Func<Task<HoldersResult>> remove,
+        CancellationToken cancellationToken
+    )
+    {
+        if (_steps.CatchUp(topic is null ? null : [topic]) is not { } catchUp)
+            return await remove().ConfigureAwait(false);
+
+        await CatchUpAsync(catchUp, cancellationToken).ConfigureAwait(false);
+        var result = await remove().ConfigureAwait(false);
+
+        // A peer that has not responded may hold what the caller meant to end.
+        return result.Count > 0
+            ? result
+            : result with
+            {
+                Unanswered = [.. result.Unanswered.UnionBy(catchUp.Behind, node => node.Address)],
+            };
+    }
+
     private static LimitExceededException TooManyPendingRequests(int max) =>
         new("lease-requests", $"more than {max} at one time", $"at most {max} waiting for other nodes", LimitExceededException.CallLater)
         {
@@ -65,8 +88,20 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
                 case WriteStep.AtHolders there:
                     await AskAsync(there, cancellationToken).ConfigureAwait(false);
                     break;
+                case WriteStep.CatchUp catchUp:
+                    await CatchUpAsync(catchUp, cancellationToken).ConfigureAwait(false);
+                    break;
             }
         }
+    }
+
+    // Does not fail if the node stops, because the call may have nothing left to end.
+    private async Task CatchUpAsync(WriteStep.CatchUp step, CancellationToken cancellationToken)
+    {
+        var completed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var stopRegistration = runtime.WhenTerminated(_ => completed.TrySetResult());
+        runtime.TellUnlessTerminated(Part.Leases, new CatchUpRequest(step, () => completed.TrySetResult()));
+        await completed.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
     private async Task AskAsync(WriteStep.AtHolders step, CancellationToken cancellationToken)
