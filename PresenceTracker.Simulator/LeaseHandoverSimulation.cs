@@ -14,21 +14,34 @@ internal sealed class LeaseHandoverSimulation
     private readonly Prng _prng;
     private readonly HandoverKind _kind;
     private readonly LeaseHandoverChecker _checker = new();
+    private readonly SlowReceiverChecker _receiverChecker;
     private readonly SimulatedCluster _cluster;
     private readonly LeaseBackends _backends;
+    private SimulatedNode? _olderNode;
+    private SimulatedNode? _job;
 
     private LeaseHandoverSimulation(ulong seed, bool isTraced, TextWriter? trace)
     {
         _prng = new Prng(seed ^ Salt).Fork();
         _kind = _prng.Pick(Enum.GetValues<HandoverKind>());
-        var options = SwarmOptions.Default(seed, nodes: _prng.Between(3, 5), shards: _prng.Between(1, 2));
+        var hasSlowReceiver = _kind == HandoverKind.SlowWebhook;
+        var options = SwarmOptions.Default(seed, nodes: hasSlowReceiver ? 2 : _prng.Between(3, 5), shards: _prng.Between(1, 2));
         options = options with
         {
             HasTables = true,
             DelayMean = TimeSpan.FromMilliseconds(_prng.Pick<double>([0.3, 5])),
-            Reporting = _prng.Chance(0.5) ? SimulatedReporter.OptionsOf(options) : null,
+            Reporting = hasSlowReceiver || _prng.Chance(0.5) ? SimulatedReporter.OptionsOf(options) : null,
         };
-        _cluster = new SimulatedCluster(options, [new DiffChecker(), new GhostChecker(), _checker], isTraced, trace);
+        _receiverChecker = new SlowReceiverChecker(_checker.Leases);
+        Checker[] checkers =
+        [
+            new DiffChecker(),
+            new GhostChecker(),
+            _checker,
+            new ComebackChecker(_checker.IsUndisturbed),
+            _receiverChecker,
+        ];
+        _cluster = new SimulatedCluster(options, [.. checkers], isTraced, trace);
         _cluster.Workload.Stop();
         _backends = new LeaseBackends(_cluster, _checker.Leases, _prng.Fork());
     }
@@ -42,6 +55,10 @@ internal sealed class LeaseHandoverSimulation
         LaggingReader,
         ShardCrashes,
         AllStop,
+        OlderPeer,
+        JobCrashes,
+        JobInherits,
+        SlowWebhook,
     }
 
     /// <param name="trace">Receives the trace. If null, the trace is only hashed.</param>
@@ -57,10 +74,10 @@ internal sealed class LeaseHandoverSimulation
             var nodes = Enumerable.Range(0, _cluster.Options.Nodes).Select(_cluster.StartNode).ToList();
             RunUntil(() => nodes.TrueForAll(node => node.IsReady), "all nodes are ready");
 
-            // With or without a handover, a lease that expires while its shard restarts counts as last seen at that moment.
-            _backends.Populate(nodes[0], expiringShare: _kind == HandoverKind.ShardCrashes ? 0 : 0.1);
-            _cluster.Events.Advance(LeaseBackends.AgeAtHandover);
-            Play(nodes[0], [.. nodes.Skip(1).OrderByDescending(node => node.Directory.Self.Incarnation)]);
+            if (_kind == HandoverKind.SlowWebhook)
+                PlayWithSlowWebhook(nodes[0], nodes[1]);
+            else
+                PlayWithBackends(nodes[0], [.. nodes.Skip(1).OrderByDescending(node => node.Directory.Self.Incarnation)]);
             RunUntil(() => _checker.Leases.Values.All(lease => _cluster.Events.Now > lease.ExpiresAt + Seconds(4)), "all leases are over");
             _checker.RequireLastSeen(_cluster);
         });
@@ -69,9 +86,34 @@ internal sealed class LeaseHandoverSimulation
         return RunReport.Of(_cluster, failure?.In($"lease handover ({_kind}) at {_cluster.Events.Now}"), elapsed);
     }
 
-    /// <param name="peers">In the order in which the stopping node tries them.</param>
-    private void Play(SimulatedNode stopping, List<SimulatedNode> peers)
+    // If each move were an event, the second node would stop with a backlog that the new one has never seen.
+    private void PlayWithSlowWebhook(SimulatedNode restarted, SimulatedNode stopping)
     {
+        _cluster.Receiver.RequestTime = Seconds(1);
+        _backends.PopulateQuietly(600, duration: Seconds(60));
+        RunUntil(() => !_receiverChecker.MissingAt(_cluster.Receiver).Any() && IsReported(), "the receiver has all leases");
+        _receiverChecker.Begin(_cluster);
+
+        Replace(restarted);
+        _cluster.Events.Advance(Seconds(_prng.Between(1.0, 5)));
+        Stop(stopping);
+        RunUntil(() => !stopping.IsAlive, $"{stopping} has left");
+        _backends.PopulateQuietly(5, duration: Seconds(20));
+        var until = _cluster.Events.Now + Seconds(12);
+        RunUntil(() => _cluster.Events.Now > until, "the new leases are reported");
+        _receiverChecker.End(_cluster.Running.Single());
+
+        bool IsReported() => _cluster.Running.All(node => node.Reporter!.IsSettled);
+    }
+
+    /// <param name="peers">Newest first.</param>
+    private void PlayWithBackends(SimulatedNode stopping, List<SimulatedNode> peers)
+    {
+        // With or without a handover, a lease that expires while its shard restarts counts as last seen at that moment.
+        _backends.Populate(stopping, expiringShare: _kind == HandoverKind.ShardCrashes ? 0 : 0.1);
+        TrackAndEndSoon();
+        _cluster.Events.Advance(LeaseBackends.AgeAtHandover);
+
         var receiver = peers[0];
         switch (_kind)
         {
@@ -106,10 +148,33 @@ internal sealed class LeaseHandoverSimulation
                 peers.ForEach(_checker.MayLoseLeasesOf);
                 peers.ForEach(peer => Soon(() => Stop(peer)));
                 break;
+            case HandoverKind.OlderPeer:
+                _olderNode = _prng.Pick(peers);
+                TrackAndEndSoon();
+                break;
+            case HandoverKind.JobCrashes:
+                // The job has no backends, so it could get a lease only in the handover.
+                _backends.Avoid(_job = receiver);
+                TrackAndEndSoon();
+                break;
+            case HandoverKind.JobInherits:
+                // No peer announces the option, as in 0.11.
+                _backends.Avoid(_job = receiver);
+                break;
         }
 
         Stop(stopping);
         RunUntil(() => !stopping.IsAlive, $"{stopping} has left");
+        if (_kind == HandoverKind.JobCrashes)
+            receiver.End("crash");
+        else if (_kind == HandoverKind.JobInherits)
+            Replace(receiver);
+    }
+
+    private void TrackAndEndSoon()
+    {
+        for (var count = 0; count < 5; count++)
+            Soon(_backends.TrackAndEnd);
     }
 
     private void Soon(Action fault) => _cluster.Events.After(_backends.NextDelay(), fault);
@@ -130,7 +195,7 @@ internal sealed class LeaseHandoverSimulation
     private void Stop(SimulatedNode node)
     {
         _cluster.Trace.Write(node, "stops");
-        _backends.WriteSoon(node);
+        WriteSoon(node);
         Action next = _prng.Chance(0.5) ? Withdraw : Leave;
         HandOver(node, then: node.Reporter is { } reporter ? () => reporter.Stop(next) : next);
 
@@ -138,7 +203,7 @@ internal sealed class LeaseHandoverSimulation
         {
             node.Tell(Part.Coordinator, new MembershipInput.WithdrawalRequested());
             node.Reporter?.Drain();
-            node.Schedule(Seconds(0.5), () => _backends.WriteSoon(node));
+            node.Schedule(Seconds(0.5), () => WriteSoon(node));
             node.Schedule(Seconds(1), Leave);
         }
 
@@ -149,22 +214,46 @@ internal sealed class LeaseHandoverSimulation
         }
     }
 
+    // The leases that a job tracks itself end with it.
+    private void WriteSoon(SimulatedNode stopping)
+    {
+        if (_kind != HandoverKind.SlowWebhook)
+            _backends.WriteSoon(stopping, tracksNew: stopping != _job);
+    }
+
     private void HandOver(SimulatedNode node, Action then)
     {
         var (began, waiting) = (_cluster.Events.Now, node.Shards.Count);
         var limit = _kind is HandoverKind.AllStop or HandoverKind.RollingRestart ? 1.5 : 6;
         foreach (var shard in node.Shards)
-            node.Tell(shard.Name, new LeaseHandoverRequested(() => node.Directory.Nodes, OnCompleted));
+            node.Tell(
+                shard.Name,
+                new LeaseHandoverRequested(() => node.Directory.Nodes.Select(Announced), OnCompleted) { IsOnlyInherited = node == _job }
+            );
 
         void OnCompleted(int remaining)
         {
             if (_cluster.Events.Now - began > Seconds(limit))
                 throw Failure($"the handover of {node} took {_cluster.Events.Now - began}");
-            if (remaining > 0 && _kind is HandoverKind.RollingRestart or HandoverKind.ReceiverStops)
+            if (
+                remaining > 0
+                && _kind is HandoverKind.RollingRestart or HandoverKind.ReceiverStops or HandoverKind.OlderPeer or HandoverKind.JobInherits
+            )
                 throw Failure($"{node} counts {remaining} leases as lost");
             if (--waiting == 0)
                 node.Call(then);
         }
+    }
+
+    private (NodeRecord, MemberState) Announced((NodeRecord Record, MemberState State) node)
+    {
+        var process = node.Record.Node.Incarnation.ProcessId;
+        var record = node.Record with
+        {
+            Release = process == _olderNode?.ProcessId ? ReleaseNumber.Previous : ReleaseNumber.Own,
+            HandsLeasesOver = _kind != HandoverKind.JobInherits && process != _job?.ProcessId,
+        };
+        return (record, node.State);
     }
 
     private void RunUntil(Func<bool> condition, string description) =>
@@ -172,6 +261,7 @@ internal sealed class LeaseHandoverSimulation
             () =>
             {
                 _checker.TimePassed(_cluster);
+                _receiverChecker.TimePassed(_cluster);
                 return condition();
             },
             Seconds(60),

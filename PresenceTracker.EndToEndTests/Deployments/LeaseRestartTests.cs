@@ -1,6 +1,10 @@
+using System.Text.Json.Nodes;
+using PresenceTracker.Tests.Docs;
+using PresenceTracker.Tests.Host;
+
 namespace PresenceTracker.EndToEndTests.Deployments;
 
-public sealed class LeaseRestartTests
+public sealed class LeaseRestartTests(ITestOutputHelper output)
 {
     [Fact]
     public async Task Leases_stay_listed_during_a_rolling_restart()
@@ -8,5 +12,52 @@ public sealed class LeaseRestartTests
         await using var cluster = await HostCluster.StartAsync(3, "--lease-handover");
 
         await LeasedUsers.AssertStayListedDuringRestartsAsync(cluster);
+    }
+
+    [ProgramFact("python3", "python3")]
+    public async Task The_guides_receiver_shows_no_device_offline_although_it_needs_a_second_per_request()
+    {
+        const int Devices = 3_000;
+        await using var receiver = StartSlowReceiver();
+        var url = (await receiver.PrintsAsync("http://.*")).Value;
+        using var http = new HttpClient();
+        string[] arguments = ["--lease-handover", "--webhook-url", url, "--webhook-secret", WebhookBackend.Secret];
+        await using var cluster = await HostCluster.StartAsync(2, arguments);
+        var hosts = cluster.Hosts;
+        await Parallel.ForAsync(0, Devices, async (device, _) => await hosts[device % 2].PutAsync("devices", $"device{device}", "1h"));
+        await WaitForOnlineAsync(Devices, TimeSpan.FromMinutes(5), atLeast: 0);
+
+        await cluster.ReplaceAsync(hosts[0]);
+        hosts[1].Terminate();
+        await hosts[1].AssertCleanExitAsync();
+        await hosts[0].PutAsync("devices", "new", "1h");
+
+        var joinTime = await WaitForOnlineAsync(Devices + 1, TimeSpan.FromSeconds(10), atLeast: Devices);
+        Figures.Print(output, $"The receiver had a new device after {joinTime.TotalSeconds:f1} s.");
+
+        // A reset would come 6 s after the stop.
+        for (var watched = Stopwatch.StartNew(); watched.Elapsed < TimeSpan.FromSeconds(10); )
+            Assert.Equal(Devices + 1, await CountOnlineAsync());
+
+        async Task<int> CountOnlineAsync() => JsonNode.Parse(await http.GetStringAsync(url))!.AsArray().Count;
+
+        Task<TimeSpan> WaitForOnlineAsync(int count, TimeSpan timeout, int atLeast) =>
+            Eventually.HoldsAsync($"{count} devices online at the receiver", timeout, async () =>
+            {
+                var online = await CountOnlineAsync();
+                Assert.InRange(online, atLeast, count);
+                return online == count ? null : $"{online}";
+            });
+    }
+
+    private static ConsoleProcess StartSlowReceiver()
+    {
+        const string Response = "self.send_response(204)";
+        var script = Example
+            .All.Single(example => example is { Language: "python" } && example.Page.EndsWith("webhooks.md", StringComparison.Ordinal))
+            .Text;
+        Assert.Contains(Response, script, StringComparison.Ordinal);
+        var slow = script.Replace(Response, $"time.sleep(1); {Response}", StringComparison.Ordinal);
+        return new ConsoleProcess("env", $"PRESENCE_WEBHOOK_SECRET={WebhookBackend.Secret}", "python3", "-c", slow, "0");
     }
 }

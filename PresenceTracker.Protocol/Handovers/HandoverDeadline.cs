@@ -4,20 +4,24 @@ namespace PresenceTracker.Protocol.Handovers;
 internal sealed class HandoverDeadline
 {
     // Covers a receiver that accepts and then stalls: 3 s for its presences, 1 s for a repeated offer, and the offer to the next peer.
-    private static readonly TimeSpan WithoutProgress = TimeSpan.FromSeconds(4.5);
+    private static readonly TimeSpan WithoutProgressMin = TimeSpan.FromSeconds(4.5);
 
     // An application that keeps tracking new leases never lets the handover become idle.
     private static readonly TimeSpan AfterLastRelease = TimeSpan.FromSeconds(1);
 
     private readonly LookupTable<PresenceId, bool> _unreleased = new();
     private readonly MonotonicTime _latest;
+    private readonly TimeSpan _withoutProgress;
     private MonotonicTime _due;
 
-    public HandoverDeadline(List<PresenceId> leases, MonotonicTime now)
+    public HandoverDeadline(List<PresenceId> leases, TimeSpan timeout, MonotonicTime now)
     {
         Leases = leases;
         leases.ForEach(id => _unreleased[id] = true);
-        _latest = now + LeaseHandoverRequested.Timeout;
+        _latest = now + timeout;
+
+        // A node that needs more time in total also makes progress less often.
+        _withoutProgress = WithoutProgressMin * Math.Max(1, timeout / LeaseHandoverRequested.Timeout);
         Extend(now);
     }
 
@@ -37,5 +41,5 @@ internal sealed class HandoverDeadline
             Extend(now);
     }
 
-    private void Extend(MonotonicTime now) => _due = now + (_unreleased.Count > 0 ? WithoutProgress : AfterLastRelease);
+    private void Extend(MonotonicTime now) => _due = now + (_unreleased.Count > 0 ? _withoutProgress : AfterLastRelease);
 }

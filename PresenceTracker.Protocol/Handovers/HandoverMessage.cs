@@ -3,6 +3,7 @@ using PresenceTracker.Protocol.Leases;
 namespace PresenceTracker.Protocol.Handovers;
 
 /// <summary>A message of a <see cref="LeaseHandover"/>, between a shard of the stopping node and the same shard of a peer.</summary>
+/// <remarks><see cref="PeerCatchUp"/> also uses an empty offer and its answer.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record HandoverMessage : LeaseMessage
 {
@@ -32,6 +33,9 @@ public abstract record HandoverMessage : LeaseMessage
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OfferedLease(PresenceId Id, Meta Meta, TimeSpan Duration, MonotonicTime ExpiresAt, int Term)
 {
+    /// <summary>The ref that the lease keeps, so that readers see no change. Null for a new one, which nodes of 0.11 need.</summary>
+    public string? Ref { get; init; }
+
     /// <summary>How often it was offered before. The receiver skips that many terms, which silent receivers may have used.</summary>
     public int Retries { get; init; }
 

@@ -6,17 +6,26 @@ namespace PresenceTracker.Protocol.Handovers;
 /// <summary>The other nodes, by their roles in a handover.</summary>
 internal sealed class HandoverPeers(Func<IEnumerable<(NodeRecord Record, MemberState State)>> nodes)
 {
+    // Earlier releases would list both copies of a lease, and the leave of the older would remove the ref from their clients' lists.
+    private const uint FirstReleaseWithMoves = 12;
+
     private readonly SortedSet<NodeId> _stopping = [];
 
-    /// <summary>The nodes that can take leases, best first. A rolling restart stops the newest node last, if at all.</summary>
+    /// <summary>
+    /// The nodes that can take leases, best first. One that hands leases over itself is a server, whereas another may be a short job. A
+    /// rolling restart stops the newest node last, if at all.
+    /// </summary>
     public IEnumerable<NodeId> Receivers =>
         from node in nodes()
         where node.State != MemberState.Down && !node.Record.HasWithdrawn && !_stopping.Contains(node.Record.Node)
-        orderby node.State == MemberState.Up descending, node.Record.Node.Incarnation descending
+        orderby node.State == MemberState.Up descending, node.Record.HandsLeasesOver descending, node.Record.Node.Incarnation descending
         select node.Record.Node;
 
     /// <summary>The nodes whose readers must see no gap.</summary>
     public IEnumerable<NodeRecord> Up => nodes().Where(node => node.State == MemberState.Up).Select(node => node.Record);
+
+    /// <summary>Whether a lease can keep its ref.</summary>
+    public bool AllSupportMoves => nodes().All(node => node.State == MemberState.Down || node.Record.Release >= FirstReleaseWithMoves);
 
     public static void Send(NodeId to, HandoverMessage message, IPartContext context) =>
         context.Tell(Part.Leases, new SendHandoverMessage(to, message));

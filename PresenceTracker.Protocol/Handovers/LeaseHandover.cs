@@ -6,7 +6,8 @@ namespace PresenceTracker.Protocol.Handovers;
 
 /// <summary>
 /// Moves the leases of a stopping node's shard to a peer. The shard <em>offers</em> a lease, and the receiver takes it over with the next
-/// term. Once all nodes list the new presence, the shard <em>releases</em> its own. From the offer on, it <em>relays</em> writes.
+/// term and the same ref. Once all nodes have the new presence, the shard <em>releases</em> its own. From the offer on, it <em>relays</em>
+/// writes.
 /// </summary>
 /// <remarks>It runs inside <see cref="ShardPart"/>, and outlives a crash of the shard.</remarks>
 internal sealed class LeaseHandover
@@ -17,33 +18,55 @@ internal sealed class LeaseHandover
     private readonly LeaseOffers _offers;
     private readonly ReplicationWaits _waits;
     private readonly RelayedWrites _writes;
+    private readonly Action<ShardRequest, IPartContext> _writeNow;
+
+    // Null if the handover covers all leases.
+    private readonly LookupTable<PresenceId, bool>? _inherited;
     private readonly List<LeaseHandoverRequested> _requests = [];
     private readonly LookupTable<PresenceId, bool> _counted = new();
     private ReplicationCore _core;
     private HandoverDeadline? _deadline;
     private Tick? _tick;
-    private int _releasing;
     private bool _hasBegun;
 
-    public LeaseHandover(HandoverPeers peers, ReplicationCore core)
+    /// <param name="writeNow">Makes the shard apply a request before any other.</param>
+    public LeaseHandover(LeaseHandoverRequested first, ReplicationCore core, Action<ShardRequest, IPartContext> writeNow)
     {
-        (_peers, _core) = (peers, core);
-        _offers = new LeaseOffers(peers, core.Self.Node.Incarnation.ProcessId);
-        _waits = new ReplicationWaits(peers);
-        _writes = new RelayedWrites(peers, _offers);
+        (_peers, _core, _writeNow) = (new HandoverPeers(first.Nodes), core, writeNow);
+        _inherited = first.IsOnlyInherited ? new() : null;
+        _offers = new LeaseOffers(_peers, core.Self.Node.Incarnation.ProcessId);
+        _waits = new ReplicationWaits(_peers);
+        Postponed = new PostponedWrites(_offers);
+        _writes = new RelayedWrites(_peers, _offers, _waits, Postponed, Covers);
         BeginEpoch(core);
     }
 
-    private bool IsIdle => _offers.IsIdle && _waits.IsEmpty && _releasing == 0 && _writes.IsEmpty;
+    public PostponedWrites Postponed { get; }
+
+    private bool IsIdle => _offers.IsIdle && _waits.IsEmpty && Postponed.IsEmpty && _writes.IsEmpty;
 
     /// <summary>The lease of a ban is left out, because the remaining nodes list it again from their ban tables.</summary>
     public static bool AppliesTo(PresenceId id) =>
         id.Owner.StartsWith(WriteOperation.LeasePrefix, StringComparison.Ordinal) && id.Topic != BanLease.Topic;
 
+    public bool Covers(PresenceId id) => _inherited?.Contains(id) ?? AppliesTo(id);
+
+    public bool HasOffered(PresenceId id) => _offers.Find(id) is not null;
+
+    /// <summary>Whether the shard keeps its copy of a lease until the release, although it lists a newer one.</summary>
+    /// <param name="isNew">Whether the local copy is being tracked now, so that its write is still to be relayed.</param>
+    public bool Keeps(Presence own, Presence newer, bool isNew)
+    {
+        // If the lease is only queued, the newer copy has a renewal that this node has missed. An offer could undo that.
+        var id = own.Id;
+        var isMoving = (isNew && Covers(id)) || _offers.IsNew(id) || HasOffered(id);
+        return _offers.IsUnsettled(id) || (isMoving && !(newer.IsInvisible && !own.IsInvisible));
+    }
+
     public void BeginEpoch(ReplicationCore core)
     {
         (_core, _tick) = (core, null);
-        core.Set.Listing.IsHandingOver = true;
+        core.Set.Listing.Handover = this;
     }
 
     public void Receive(object message, IPartContext context)
@@ -57,7 +80,7 @@ internal sealed class LeaseHandover
             case HandoverMessageReceived(var from, HandoverMessage.OfferAnswer answer, _):
                 if (_offers.OnAnswer(from, answer) is { Count: > 0 } accepted)
                 {
-                    _waits.Add(new ReplicationWait(answer.Replica, answer.Context, now, accepted));
+                    _waits.Add(new ReplicationWait(answer.Replica, answer.Context, now, accepted) { Offer = answer.Token });
                     _deadline?.OnAccepted(accepted, now);
                     _writes.AnswerDue(now, context);
                 }
@@ -71,9 +94,9 @@ internal sealed class LeaseHandover
                 break;
             case Tick when message == _tick:
                 _tick = null;
-                _writes.AnswerDue(now, context);
                 if (!_core.IsRebuilding)
-                    _waits.Poll(_core.Set, now, context).ForEach(wait => Release(wait, context));
+                    Release(_waits.Poll(_core.Set, now, context), context);
+                _writes.AnswerDue(now, context);
                 break;
         }
 
@@ -90,8 +113,7 @@ internal sealed class LeaseHandover
             return;
         }
 
-        _releasing--;
-        foreach (var (operation, result) in release.Operations.Zip(results))
+        foreach (var (operation, result) in release.Operations.Zip(results).Where(one => one.First is WriteOperation.Release))
         {
             if (result.Presence is not null)
                 _offers.Add(operation.Id);
@@ -118,7 +140,7 @@ internal sealed class LeaseHandover
                 Begin(now);
 
             var wasIdle = _offers.IsIdle;
-            _offers.Advance(_core, now, context);
+            _offers.Advance(_core, Postponed.Contains, now, context);
             if (_offers.IsIdle && !wasIdle)
                 _writes.AnswerDue(now, context);
             if (_deadline is not null && (IsIdle || _deadline.HasPassed(now)))
@@ -138,11 +160,13 @@ internal sealed class LeaseHandover
 
     private void Begin(MonotonicTime now)
     {
-        _deadline = new HandoverDeadline([.. _core.Set.LocalLeases.Where(AppliesTo)], now);
+        List<PresenceId> leases = [.. _inherited is null ? _core.Set.LocalLeases.Where(AppliesTo) : _core.Leases.Inherited];
+        leases.ForEach(id => _inherited?[id] = true);
+        _deadline = new HandoverDeadline(leases, _requests[0].TimeLimit, now);
 
         // A lease that is left from an earlier request has ended on the other nodes, and must not return without a renewal.
         if (!_hasBegun)
-            _deadline.Leases.ForEach(_offers.Add);
+            leases.ForEach(_offers.AddInitial);
         _hasBegun = true;
     }
 
@@ -151,8 +175,7 @@ internal sealed class LeaseHandover
         // Each lease is counted once, although it can remain both at the withdrawal and when the node leaves.
         foreach (var request in _requests)
         {
-            var remaining = _deadline?.Leases.FindAll(id => _core.Set.Listing.NewestOf(id)?.Replica == _core.Self && !_counted.Contains(id))
-                ?? [];
+            var remaining = _deadline?.Leases.FindAll(id => IsUnconfirmed(id) && !_counted.Contains(id)) ?? [];
             remaining.ForEach(id => _counted[id] = true);
             request.Complete(remaining.Count);
         }
@@ -161,34 +184,41 @@ internal sealed class LeaseHandover
         _deadline = null;
     }
 
-    private void Release(ReplicationWait wait, IPartContext context)
+    private bool IsUnconfirmed(PresenceId id) => !_offers.IsAccepted(id) && _core.Set.Listing.NewestOf(id)?.Replica == _core.Self;
+
+    /// <summary>Applies the postponed writes that are due, and releases the leases whose waits are over.</summary>
+    private void Release(List<ReplicationWait> over, IPartContext context)
     {
-        wait.Leases.RemoveAll(_offers.IsPending);
+        List<WriteOperation> releases = [];
+        foreach (var wait in over)
+        {
+            wait.Leases.RemoveAll(id => !_offers.IsLatestOffer(id, wait.Offer));
 
-        // If a relayed write fails, the local presence is its only copy.
-        if (wait.Leases.FindAll(_writes.IsRelaying) is { Count: > 0 } relaying)
-            _waits.Add(wait with { Leases = relaying });
-        wait.Leases.RemoveAll(_writes.IsRelaying);
-        if (wait.Leases.Count == 0)
-            return;
+            // If a relayed write fails, the local presence is its only copy.
+            if (wait.Leases.FindAll(_writes.IsRelaying) is { Count: > 0 } relaying)
+                _waits.Add(wait with { Leases = relaying });
+            wait.Leases.RemoveAll(_writes.IsRelaying);
+            wait.Leases.ForEach(_offers.Settle);
 
-        // Peers may never have listed a new lease here, and then end it only at its receiver. A departed receiver's leases are just hidden.
-        var isListed = _peers.Receivers.Contains(wait.Replica.Node) && _core.Set.PositionOf(wait.Replica)?.Context >= wait.Context;
-        var releases = wait.Leases.Select(id => new WriteOperation.Release(id, isListed && _offers.IsNew(id) ? wait.Since : null));
-        _releasing++;
-        context.Tell(Part.Shard0 + _core.Self.Shard, new ReleaseRequest(this, wait, [.. releases]));
+            // A departed receiver's leases are just hidden.
+            var isListed = _peers.Receivers.Contains(wait.Replica.Node) && _core.Set.PositionOf(wait.Replica)?.Context >= wait.Context;
+            releases.AddRange(wait.Leases.Select(id => new WriteOperation.Release(id, isListed)));
+        }
+
+        ImmutableArray<WriteOperation> operations = [.. Postponed.TakeDue(), .. releases];
+        if (!operations.IsEmpty)
+            _writeNow(new ReleaseRequest(_offers, operations), context);
     }
 
     /// <summary>The timer for timeouts and polls. It runs only while there is work.</summary>
     internal sealed class Tick;
 
-    private sealed class ReleaseRequest(LeaseHandover handover, ReplicationWait wait, ImmutableArray<WriteOperation> releases)
-        : ShardRequest(releases)
+    private sealed class ReleaseRequest(LeaseOffers offers, ImmutableArray<WriteOperation> operations) : ShardRequest(operations)
     {
         public override void Fail(RequestFault fault, IPartContext context)
         {
-            handover._releasing--;
-            handover._waits.Add(wait);
+            foreach (var operation in Operations)
+                offers.Add(operation.Id);
         }
     }
 }

@@ -6,11 +6,16 @@ namespace PresenceTracker.Protocol.Handovers;
 /// Makes a shard hand its leases over, now and for as long as it runs. A repeated request waits for the leases that were tracked since.
 /// </summary>
 /// <param name="Nodes">Returns the current <see cref="NodeDirectory.Nodes"/>.</param>
-/// <param name="Complete">Called when the node may withdraw or leave, with the number of leases that no peer has taken.</param>
+/// <param name="Complete">Called when the node may withdraw or leave, with the number of leases that no peer has confirmed.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeaseHandoverRequested(Func<IEnumerable<(NodeRecord Record, MemberState State)>> Nodes, Action<int> Complete)
     : IPartMessage
 {
-    /// <summary>The longest time until the request completes. It fits into a stop timeout of 30 s, after a drain of 20 s.</summary>
+    /// <summary>The default for the longest time until the request completes.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(8);
+
+    internal TimeSpan TimeLimit { get; init; } = Timeout;
+
+    /// <summary>Whether the node's own leases end with it, so that it passes on only those that other nodes have handed over.</summary>
+    internal bool IsOnlyInherited { get; init; }
 }

@@ -20,6 +20,12 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
     private readonly LookupTable<PresenceId, bool> _unrelayed = new();
     private readonly Queue<PresenceId> _queue = [];
 
+    // New leases and repeated offers go first, because a caller waits for them, or a receiver may list an outdated copy.
+    private readonly Queue<PresenceId> _urgent = [];
+
+    // The token of each lease's latest offer, until the lease is released or queued again.
+    private readonly LookupTable<PresenceId, ulong> _unsettled = new();
+
     // The leases that no receiver has accepted. The value is true while one is in the queue, and false while it is in flight.
     private readonly LookupTable<PresenceId, bool> _pending = new();
     private readonly List<NodeId> _silent = [];
@@ -32,6 +38,16 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
     public bool IsNew(PresenceId id) => _requestedGraces.Contains(id);
 
     public bool IsPending(PresenceId id) => _pending.Contains(id);
+
+    /// <summary>Whether the lease was offered, and some node may lack the receiver's copy.</summary>
+    public bool IsUnsettled(PresenceId id) => _unsettled.Contains(id);
+
+    /// <summary>Whether the receiver has handled the latest offer of a lease that is not released yet.</summary>
+    public bool IsAccepted(PresenceId id) => IsUnsettled(id) && !IsPending(id);
+
+    public bool IsLatestOffer(PresenceId id, ulong token) => _unsettled.TryGet(id, out var latest) && latest == token;
+
+    public void Settle(PresenceId id) => _unsettled.Remove(id);
 
     /// <summary>Returns the latest offer of a lease, also an unanswered one. A rejected one has no receiver.</summary>
     public (NodeId? Receiver, int Term)? Find(PresenceId id) =>
@@ -54,13 +70,10 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
         Add(id);
     }
 
-    public void Add(PresenceId id)
-    {
-        ref var isQueued = ref _pending.GetOrAddRef(id);
-        if (!isQueued)
-            _queue.Enqueue(id);
-        isQueued = true;
-    }
+    /// <summary>Queues a lease that the shard held when the handover began.</summary>
+    public void AddInitial(PresenceId id) => Enqueue(_queue, id);
+
+    public void Add(PresenceId id) => Enqueue(_urgent, id);
 
     /// <returns>The leases that the receiver has handled, and those that had ended before their turn.</returns>
     public List<PresenceId> OnAnswer(NodeId from, HandoverMessage.OfferAnswer answer)
@@ -89,7 +102,8 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
     }
 
     /// <summary>Sends the next message if none is in flight. Without a receiver, it drops the queue.</summary>
-    public void Advance(ReplicationCore core, MonotonicTime now, IPartContext context)
+    /// <param name="mustWait">Whether a lease cannot be offered yet, because writes to it are still to be applied.</param>
+    public void Advance(ReplicationCore core, Predicate<PresenceId> mustWait, MonotonicTime now, IPartContext context)
     {
         if (_inFlight is var (silent, sentAt, _))
         {
@@ -106,8 +120,8 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
 
         if (_receiver is var (receiver, lead) && peers.Receivers.Contains(receiver))
         {
-            var (ids, leases) = TakeBatch(core, receiver, lead);
-            Send(receiver, now + lead + AnswerWait, ids, leases);
+            if (TakeBatch(core, mustWait, receiver, lead) is ({ Count: > 0 } ids, var leases))
+                Send(receiver, now + lead + AnswerWait, ids, leases);
         }
         else if (peers.Receivers.MinBy(_silent.IndexOf) is { } next)
         {
@@ -117,14 +131,26 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
         else
         {
             _queue.Clear();
+            _urgent.Clear();
             _pending.Clear();
         }
 
         void Send(NodeId to, MonotonicTime until, List<PresenceId> ids, ImmutableArray<OfferedLease> leases)
         {
             _inFlight = (to, now, ids);
-            HandoverPeers.Send(to, new HandoverMessage.Offer(++_token, core.Self.Shard, until, leases), context);
+            _token++;
+            ids.ForEach(id => _unsettled[id] = _token);
+            HandoverPeers.Send(to, new HandoverMessage.Offer(_token, core.Self.Shard, until, leases), context);
         }
+    }
+
+    private void Enqueue(Queue<PresenceId> queue, PresenceId id)
+    {
+        Settle(id);
+        ref var isQueued = ref _pending.GetOrAddRef(id);
+        if (!isQueued)
+            queue.Enqueue(id);
+        isQueued = true;
     }
 
     private void ChangeReceiver()
@@ -133,10 +159,16 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
         (_inFlight, _receiver) = (null, null);
     }
 
-    private (List<PresenceId>, ImmutableArray<OfferedLease>) TakeBatch(ReplicationCore core, NodeId receiver, TimeSpan clockLead)
+    private (List<PresenceId>, ImmutableArray<OfferedLease>) TakeBatch(
+        ReplicationCore core,
+        Predicate<PresenceId> mustWait,
+        NodeId receiver,
+        TimeSpan clockLead
+    )
     {
         var (ids, leases) = (new List<PresenceId>(), ImmutableArray.CreateBuilder<OfferedLease>());
-        for (var bytes = 0; bytes < BytesMax && _queue.TryDequeue(out var id); )
+        var keepsRefs = peers.AllSupportMoves;
+        for (var bytes = 0; bytes < BytesMax && TakeNext(mustWait) is { } id; )
         {
             _pending[id] = false;
             ids.Add(id);
@@ -151,6 +183,7 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
             leases.Add(
                 new OfferedLease(id, own.Meta, duration, renewedAt + duration + clockLead, term)
                 {
+                    Ref = keepsRefs ? own.Ref : null,
                     Retries = retries,
                     LeaveGrace = _requestedGraces.TryGet(id, out var grace) ? grace : own.LeaveGrace,
                     Since = own.SinceUnixSeconds,
@@ -161,4 +194,10 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
 
         return (ids, leases.DrainToImmutable());
     }
+
+    // Only a lease that was offered before can have to wait, and only until the next tick.
+    private PresenceId? TakeNext(Predicate<PresenceId> mustWait) =>
+        _urgent.TryPeek(out var first) && !mustWait(first) ? _urgent.Dequeue()
+        : _queue.TryDequeue(out var next) ? next
+        : null;
 }

@@ -8,7 +8,14 @@ namespace PresenceTracker.Protocol.Handovers;
 /// Passes on the writes that a shard applies during a handover: a new lease is offered, and a write to an offered one is repeated at its
 /// receiver. The caller is answered afterwards, so that its next write, through any node, is the later one.
 /// </summary>
-internal sealed class RelayedWrites(HandoverPeers peers, LeaseOffers offers)
+/// <param name="covers">Whether a presence takes part in the handover.</param>
+internal sealed class RelayedWrites(
+    HandoverPeers peers,
+    LeaseOffers offers,
+    ReplicationWaits waits,
+    PostponedWrites postponed,
+    Predicate<PresenceId> covers
+)
 {
     // Half of the time that a forwarding peer waits. It must not take the lease over because this node's receiver is silent.
     private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(500);
@@ -28,7 +35,7 @@ internal sealed class RelayedWrites(HandoverPeers peers, LeaseOffers offers)
     {
         var write = new WaitingWrite(request, [.. results], now + WaitMax);
         List<(int Index, NodeId Holder, LeaseCall Call)> calls = [];
-        foreach (var (index, operation) in request.Operations.Index().Where(one => LeaseHandover.AppliesTo(one.Item.Id)))
+        foreach (var (index, operation) in request.Operations.Index().Where(one => covers(one.Item.Id)))
         {
             var status = results[index].Result.Status;
             if (status == TrackStatus.Tracked)
@@ -37,14 +44,21 @@ internal sealed class RelayedWrites(HandoverPeers peers, LeaseOffers offers)
                 write.NewLeases.Add(operation.Id);
             }
 
+            if (postponed.Contains(operation.Id))
+                write.Postponed.Add(operation.Id);
+
             if (CallOf(operation, status, now) is { } call)
             {
-                if (SuccessorOf(call, set) is { } holder)
-                    calls.Add((index, holder, call));
+                if (SuccessorsOf(call, set) is { Count: > 0 } holders)
+                    calls.AddRange(holders.Select(holder => (index, holder, call)));
                 else if (results[index].Presence is not null)
                     offers.Add(operation.Id);
             }
         }
+
+        // If the caller's next write ended the receiver's copy before the local one has arrived, a peer would show the key again.
+        if (write.NewLeases.Count > 0)
+            waits.Add(write.Replication = new ReplicationWait(set.Self, set.Context, now, []));
 
         calls.ForEach(call => _callsInFlight.GetOrAddRef(call.Call.Id)++);
         foreach (var ofReason in calls.GroupBy(call => ReasonOf(request.Operations[call.Index])))
@@ -112,17 +126,22 @@ internal sealed class RelayedWrites(HandoverPeers peers, LeaseOffers offers)
     private static string? ReasonOf(WriteOperation operation) =>
         (operation as WriteOperation.EndLease)?.Text ?? (operation as WriteOperation.Untrack)?.Text;
 
-    private bool IsDone(WaitingWrite write) => write.Steps.Count == 0 && !write.NewLeases.Exists(offers.IsPending);
+    private bool IsDone(WaitingWrite write) =>
+        write.Steps.Count == 0
+        && !write.NewLeases.Exists(offers.IsPending)
+        && !(write.Replication is { } wait && waits.Contains(wait))
+        && !write.Postponed.Exists(postponed.Contains);
 
     // A call only follows rising terms, so it cannot circle among stopping nodes.
-    private NodeId? SuccessorOf(LeaseCall call, PresenceSet set)
+    private List<NodeId> SuccessorsOf(LeaseCall call, PresenceSet set)
     {
         var (own, offer) = (set.GetLocal(call.Id), offers.Find(call.Id));
-        var newest = set.Listing.NewestOf(call.Id);
         var term = own?.Term ?? offer?.Term;
-        var receiver = offer?.Term == term ? offer?.Receiver : null;
-        var successor = newest?.Term > term ? newest!.Node : receiver;
-        return successor is not null && peers.IsLive(successor) ? successor : null;
+        var newer = set.Listing.WithId(call.Id).Where(copy => copy.Term > term).OrderByDescending(copy => (copy.Term, copy.Node));
+        var holders = newer.Select(copy => copy.Node).Append(offer?.Term == term ? offer?.Receiver : null).OfType<NodeId>().Distinct();
+
+        // Callers do not list the copies that have this node's ref, so an end goes to all of them.
+        return [.. holders.Take(call.IsEnd ? int.MaxValue : 1).Where(peers.IsLive)];
     }
 }
 

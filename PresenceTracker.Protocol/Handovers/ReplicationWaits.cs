@@ -16,6 +16,8 @@ internal sealed class ReplicationWaits(HandoverPeers peers)
 
     public void Add(ReplicationWait wait) => _waits.Add(wait);
 
+    public bool Contains(ReplicationWait wait) => _waits.Contains(wait);
+
     public void OnProgress(NodeId from, HandoverMessage.Progress progress)
     {
         if (_waits.Exists(wait => wait.Replica == progress.Replica))
@@ -47,4 +49,8 @@ internal sealed class ReplicationWaits(HandoverPeers peers)
 }
 
 /// <param name="Leases">The leases that this node can release afterwards.</param>
-internal sealed record ReplicationWait(ReplicaId Replica, ulong Context, MonotonicTime Since, List<PresenceId> Leases);
+internal sealed record ReplicationWait(ReplicaId Replica, ulong Context, MonotonicTime Since, List<PresenceId> Leases)
+{
+    /// <summary>The token of the offer that had those leases.</summary>
+    public ulong Offer { get; init; }
+}

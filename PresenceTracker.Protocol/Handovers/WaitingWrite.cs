@@ -11,6 +11,12 @@ internal sealed class WaitingWrite(ShardRequest request, WriteResult[] results, 
 
     public List<PresenceId> NewLeases { get; } = [];
 
+    /// <summary>Lasts until the peers have the local copies of the new leases; null if there are none.</summary>
+    public ReplicationWait? Replication { get; set; }
+
+    /// <summary>The leases whose local copies do not show the write yet.</summary>
+    public List<PresenceId> Postponed { get; } = [];
+
     /// <summary>The relayed calls that are unanswered.</summary>
     public List<WriteStep.AtHolders> Steps { get; } = [];
 

@@ -112,7 +112,12 @@ public sealed class LastSeenPart
         if (_backlog is null)
             return;
 
-        foreach (var (kind, presence, previous, _) in diff.Events)
+        // A lease can move here and leave, or join and move away, in one diff. This order never removes it before it was added.
+        var moves = diff.Moves.Select(move => PresenceEvent.Updated(move.From, move.To));
+        var changes = diff.Moves.IsEmpty
+            ? diff.Events
+            : [.. moves.Where(IsMoveHere), .. diff.Events, .. moves.Where(move => !IsMoveHere(move))];
+        foreach (var (kind, presence, previous, _) in changes)
         {
             var hasLeft = kind == PresenceEventKind.Left;
             var (wasOwn, isOwn) = (IsOwn(hasLeft ? presence : previous), !hasLeft && IsOwn(presence));
@@ -121,6 +126,8 @@ public sealed class LastSeenPart
             else if (wasOwn && !isOwn)
                 _backlog.RemovePresence(presence.Key, hasMoved: !hasLeft, _utcNow());
         }
+
+        bool IsMoveHere(PresenceEvent move) => IsOwn(move.Presence);
 
         bool IsOwn(Presence? presence) => presence?.Node.Incarnation.ProcessId == _process;
     }

@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// The record has three kinds of rising numbers. The incarnation counter orders the processes that have run at one address; a node raises
 /// it above any rival's. The refutation is raised to disprove a suspicion that the node is dead. An epoch numbers the runs of one shard.
 /// </remarks>
-internal sealed class LocalIncarnation(NodeId self)
+internal sealed class LocalIncarnation(NodeId self, bool handsLeasesOver)
 {
     // A dead rival forces one raise of our counter. One that outbids us this often within the window is alive, and this node must stop.
     private const int ForcedRaisesMax = 3;
@@ -16,7 +16,7 @@ internal sealed class LocalIncarnation(NodeId self)
     private readonly Queue<(ulong ProcessId, MonotonicTime At)> _forcedRaises = [];
 
     // The refutation starts at 1, because 0 has a special meaning in removal notices.
-    public NodeRecord Record { get; private set; } = new(self, 1, []);
+    public NodeRecord Record { get; private set; } = new(self, 1, []) { HandsLeasesOver = handsLeasesOver };
 
     public NodeId Node => Record.Node;
 

@@ -31,6 +31,9 @@ public sealed record MembershipOptions
     /// <summary>Whether Akka.Cluster decides which nodes may be peers. If so, there are no seeds, and no others are admitted.</summary>
     public bool UsesAkkaCluster { get; init; }
 
+    /// <inheritdoc cref="NodeRecord.HandsLeasesOver"/>
+    internal bool HandsLeasesOver { get; init; }
+
     /// <summary>The secret that a node needs to join, besides the cluster name; null if any node that reaches this one may join.</summary>
     public SharedToken? Token { get; init; }
 

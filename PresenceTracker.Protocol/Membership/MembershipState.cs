@@ -11,7 +11,7 @@ internal sealed class MembershipState
     public MembershipState(MembershipOptions options, NodeId self, Prng prng)
     {
         Options = options;
-        Self = new LocalIncarnation(self);
+        Self = new LocalIncarnation(self, options.HandsLeasesOver);
         Prng = prng;
         Updates = new UpdateQueue(options);
         Members = new MemberTable(options, Updates, prng);

@@ -223,6 +223,9 @@ internal sealed class OwnedPresence(Presence presence, object? actor)
     /// <summary>The owner is gone, and the shard has been told to end the presence.</summary>
     public bool IsEnding { get; set; }
 
+    /// <inheritdoc cref="Replication.ReplayedPresence.IsInherited"/>
+    public bool IsInherited { get; set; }
+
     /// <summary>When the lease was last renewed, by the clock of this node.</summary>
     public MonotonicTime RenewedAt { get; set; }
 }

@@ -89,11 +89,12 @@ public sealed class OwnersPart(int shardCount)
                 break;
             case WriteOperation.TakeOver { Lease.Duration: var duration } when result.Presence is { } presence:
                 Put(presence, duration, result.RenewedAt, startsAt: result.RenewedAt);
+                _owned.Get(operation.Id).IsInherited = true;
                 break;
             case WriteOperation.Update
             or WriteOperation.Refresh
-            or WriteOperation.SetInvisible when result.Result.Status == TrackStatus.Updated:
-                _owned.Update(result.Presence!);
+            or WriteOperation.SetInvisible when result is { Result.Status: TrackStatus.Updated, Presence: { } presence }:
+                _owned.Update(presence);
                 break;
             case WriteOperation.Untrack or WriteOperation.EndLease: // These always end the presence. The next four can leave it listed.
             case WriteOperation.Disconnect
@@ -152,6 +153,7 @@ public sealed class OwnersPart(int shardCount)
             var presences = batch.Select(owned => new ReplayedPresence(owned.Presence, owned.RenewedAt, owned.IsDisconnected)
             {
                 Lease = (owned.Deadline?.At - owned.RenewedAt) ?? TimeSpan.Zero,
+                IsInherited = owned.IsInherited,
             });
             context.Tell(Part.Shard0 + shard, new ReplicationInput.Replayed(epoch, [.. presences], isLast));
         }

@@ -101,7 +101,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 ReportDepartures(requested, context);
                 break;
             case LeaseHandoverRequested requested:
-                _handover ??= new LeaseHandover(new HandoverPeers(requested.Nodes), Core!);
+                _handover ??= new LeaseHandover(requested, Core!, WriteNow);
                 _handover.Receive(message, context);
                 break;
             case HandoverMessageReceived(var from, HandoverMessage.Offer offer, var nextRef):
@@ -226,6 +226,12 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         if (_requests.Add(request))
             context.Tell(Part.Shard0 + identity.Shard, EndOfBatch.Instance);
         _currentMessage = null;
+    }
+
+    private void WriteNow(ShardRequest request, IPartContext context)
+    {
+        AddToBatch(request, context);
+        WriteBatch(context);
     }
 
     private void WriteBatch(IPartContext context)

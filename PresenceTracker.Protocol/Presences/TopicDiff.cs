@@ -15,6 +15,9 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ImmutableArray<Presence> Exchanged { get; init; } = [];
 
+    /// <summary>Those of the <see cref="Exchanged"/> presences that are leases which a stopping node has handed over.</summary>
+    internal ImmutableArray<LeaseMove> Moves { get; init; } = [];
+
     public IEnumerable<Presence> Joins => Events.Where(e => e.Kind == PresenceEventKind.Joined).Select(e => e.Presence);
 
     public IEnumerable<(Presence Presence, LeaveReason Reason)> Leaves =>
@@ -40,6 +43,7 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
     {
         var events = ImmutableArray.CreateBuilder<PresenceEvent>();
         var exchanged = ImmutableArray.CreateBuilder<Presence>();
+        var moves = ImmutableArray.CreateBuilder<LeaseMove>();
         var updated = new LookupSet<Presence>(ReferenceEqualityComparer.Instance);
 
         // The events of new keys come last.
@@ -52,9 +56,11 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
             foreach (var presence in now.NotIn(old))
             {
                 var sameOwner = old.OwnedBy(presence.OwnerUtf8);
-                if (IsIn(sameOwner, presence))
+                if (sameOwner.FirstOrDefault(presence.LooksSameToReaders) is { } same)
                 {
                     exchanged.Add(presence);
+                    if (LeaseMove.Of(same, presence) is { } move)
+                        moves.Add(move);
                 }
                 else if (sameOwner.FirstOrDefault(IsGone) is { } previous)
                 {
@@ -72,7 +78,7 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
             bool IsGone(Presence earlier) => !updated.Contains(earlier) && !IsIn(now.OwnedBy(earlier.OwnerUtf8), earlier);
         }
 
-        return new TopicDiff(before, after, events.ToImmutable()) { Exchanged = exchanged.ToImmutable() };
+        return new TopicDiff(before, after, events.ToImmutable()) { Exchanged = exchanged.ToImmutable(), Moves = moves.ToImmutable() };
 
         static bool IsIn(KeyPresences presences, Presence presence) => presences.Any(presence.LooksSameToReaders);
     }

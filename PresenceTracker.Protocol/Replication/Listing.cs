@@ -27,7 +27,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     // Bounds the search among the presences of a key. A key with more is shared, and does not stand for one user.
     private const int PresencesPerUserMax = 16;
 
-    private readonly ReadableState _readable = new(version); // The listed presences.
+    private readonly ReadableState _readable = new(self, version); // The listed presences.
     private readonly Holds _holds = new();
     private readonly AdmissionHold _admissionHold = new();
     private readonly ListedAttempts _attempts = new();
@@ -39,8 +39,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
     public ulong Version => _readable.Version;
 
-    /// <summary>Whether a local lease stays listed beside a newer copy, until <see cref="LeaseHandover"/> releases it.</summary>
-    public bool IsHandingOver { get; set; }
+    /// <summary>Null unless the node is stopping. It can keep a local lease listed beside a newer copy.</summary>
+    public LeaseHandover? Handover { get; set; }
 
     public Arrivals Arrivals { get; } = new();
 
@@ -176,6 +176,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         ExchangeListed(previous, presence);
         ResolveLeaseConflict(presence);
     }
+
+    /// <inheritdoc cref="ReadableState.WithId"/>
+    public KeyPresences WithId(PresenceId id) => _readable.WithId(id);
 
     /// <summary>Returns the newest listed presence of a lease, or null if there is none.</summary>
     public Presence? NewestOf(PresenceId lease) => NewestOf(_readable.WithId(lease));
@@ -370,7 +373,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
             if (present.Replica == self)
             {
-                isOwnOlder = !IsHandingOver || !LeaseHandover.AppliesTo(present.Id) || (newest.IsInvisible && !present.IsInvisible);
+                isOwnOlder = Handover?.Keeps(present, newest, isNew: present == presence) != true;
             }
             else if (_holds.Remove(present) is { } heldFor)
             {

@@ -23,7 +23,14 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
 
     private readonly LookupTable<PresenceId, (MonotonicTime At, TimeSpan Duration)> _renewals = new();
     private readonly EndedLeases _ended = new(options.EndedLeasesMax, options.EndedLeasesKeptFor);
+    private readonly LookupTable<PresenceId, bool> _inherited = new();
+
+    // Other nodes' copies of the leases that have expired in this batch.
+    private readonly List<Presence> _outlived = [];
     private int _forgotten;
+
+    /// <summary>The local leases that stopping nodes have handed over to this one.</summary>
+    public IEnumerable<PresenceId> Inherited => _inherited.Count == 0 ? [] : set.LocalLeases.Where(_inherited.Contains);
 
     /// <summary>When the local lease was tracked or renewed last; 0 if there is none.</summary>
     public MonotonicTime RenewedAt(PresenceId id) => RenewalOf(id).At;
@@ -31,7 +38,25 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
     /// <remarks>The time is negative if the lease was handed over, and last renewed before this node's clock began.</remarks>
     public (MonotonicTime At, TimeSpan Duration) RenewalOf(PresenceId id) => _renewals.TryGet(id, out var renewal) ? renewal : default;
 
-    public void Forget(PresenceId id) => _renewals.Remove(id);
+    public void Forget(PresenceId id)
+    {
+        if (_renewals.Remove(id))
+            _inherited.Remove(id);
+    }
+
+    /// <inheritdoc cref="PostponedWrites.TryAdd"/>
+    public TrackResult? TryPostpone(WriteOperation operation, MonotonicTime now)
+    {
+        if (set.Listing.Handover is not { } handover || !HasEffect(operation, now))
+            return null;
+
+        // The end is remembered now, or it would seem later than the caller's next track.
+        var end = operation as WriteOperation.EndLease;
+        var expected = handover.Postponed.TryAdd(end is null ? operation : UntrackOf(end), set.GetLocal(operation.Id));
+        if (expected is not null && end is not null)
+            Remember(new LeaseEnd(end.Id, now));
+        return expected;
+    }
 
     public TrackResult Track(WriteOperation.Track track, MonotonicTime now)
     {
@@ -40,7 +65,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
         {
             // If this lease was ended here earlier, keep remembering that: a partitioned node may still hold it under an older term.
             var term = set.NextTerm(track.Id);
-            if (set.Listing.IsHandingOver && LeaseHandover.AppliesTo(track.Id))
+            if (set.Listing.Handover?.Covers(track.Id) == true)
                 (track, term) = AsProvisional(track, term, now);
             _ended.TrackedAgain(track.Id, term);
             return set.Track(track, term);
@@ -51,7 +76,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
 
     public TrackResult Renew(WriteOperation.Renew renew, MonotonicTime now)
     {
-        if (set.GetLocal(renew.Id) is not { } own || now > renew.Until)
+        if (set.GetLocal(renew.Id) is not { } own || !HasEffect(renew, now))
             return new TrackResult(TrackStatus.NotTracked, null);
 
         var (meta, isUpdate) = (renew.Meta ?? own.Meta, renew.Meta is not null);
@@ -66,63 +91,86 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
     {
         var (id, lease) = (takeOver.Id, takeOver.Lease);
         var renewedAt = new MonotonicTime(Math.Min(lease.ExpiresAt.Ticks - lease.Duration.Ticks, now.Ticks));
-        var hasEnded = lease.ExpiresAt <= now || _ended.EndOf(id, lease.Term, now)?.At > renewedAt;
+        var earlier = set.GetLocal(id);
+
+        // An expired lease still replaces the copy of an earlier offer, which would otherwise outlast the last renewal.
+        var hasEnded = (lease.ExpiresAt <= now && earlier is null) || _ended.EndOf(id, lease.Term, now)?.At > renewedAt;
         var hasNewerHolder = set.Listing.NewestOf(id)?.Term > lease.Term;
-        var isRenewedSince = set.GetLocal(id)?.Term == lease.Term && RenewedAt(id) - renewedAt > OfferClockError;
+        var isRenewedSince = earlier?.Term == lease.Term && RenewedAt(id) - renewedAt > OfferClockError;
         if (now > takeOver.Until || hasEnded || hasNewerHolder || isRenewedSince)
             return new TrackResult(TrackStatus.NotTracked, null);
 
         // The offer can arrive before the sender's presence, so this node may not know its term, and may still have an older presence.
         var term = (int)Math.Clamp(lease.Term + 1L + lease.Retries, set.NextTerm(id), int.MaxValue);
         _renewals[id] = (renewedAt, lease.Duration);
+        _inherited[id] = true;
         UntrackMoved(id, CauseOfReplacement(lease.IsInvisible));
         silentOwners.OnEnded(id, now);
         _ended.TrackedAgain(id, term);
-        var track = new WriteOperation.Track(id, takeOver.Ref, lease.Meta, lease.LeaveGrace, OrUpdate: false, lease.Duration, lease.Since);
+
+        // If readers have just seen a copy leave, its successor must not join with the same ref.
+        var @ref = (earlier is null ? lease.Ref : null) ?? takeOver.Ref;
+        var track = new WriteOperation.Track(id, @ref, lease.Meta, lease.LeaveGrace, OrUpdate: false, lease.Duration, lease.Since);
         return set.Track(track with { IsInvisible = lease.IsInvisible }, term);
     }
 
     /// <returns><c>AlreadyTracked</c> if the local presence stays.</returns>
     public TrackResult Release(WriteOperation.Release release)
     {
-        var newest = set.Listing.NewestOf(release.Id);
-        if (newest?.Replica != set.Self)
-            return UntrackMoved(release.Id, CauseOfReplacement(newest is { IsInvisible: true }));
+        if (set.Listing.NewestOf(release.Id) is { } newest && newest.Replica != set.Self)
+            return UntrackMoved(release.Id, CauseOfReplacement(newest.IsInvisible));
 
-        // A withdrawn node is not told when the lease ends at its receiver.
-        return RenewedAt(release.Id) <= release.AcceptedAt
-            ? UntrackMoved(release.Id, RemovalCause.Untracked)
-            : new TrackResult(TrackStatus.AlreadyTracked, newest.Ref);
+        // A caller that does not list this copy, as after a withdrawal, ends the lease only at its receiver.
+        return set.GetLocal(release.Id) is { } own && !release.HasReceiversState
+            ? new TrackResult(TrackStatus.AlreadyTracked, own.Ref)
+            : UntrackMoved(release.Id, RemovalCause.Untracked);
     }
 
     /// <summary>Ends an expired lease. Returns <c>AlreadyTracked</c> instead if it was renewed after the expiry timer was set.</summary>
-    public TrackResult Expire(WriteOperation.Expire expire) =>
-        set.GetLocal(expire.Id) is { } own && RenewedAt(expire.Id) > expire.RenewedAt
-            ? new TrackResult(TrackStatus.AlreadyTracked, own.Ref)
-            : set.Untrack(expire.Id, RemovalCause.LeaseExpired);
+    public TrackResult Expire(WriteOperation.Expire expire, MonotonicTime now)
+    {
+        if (set.GetLocal(expire.Id) is { } own && !HasEffect(expire, now))
+            return new TrackResult(TrackStatus.AlreadyTracked, own.Ref);
+
+        // A copy on another node can have missed the last renewal, and with it a shorter duration. It then ends too.
+        var result = set.Untrack(expire.Id, RemovalCause.LeaseExpired);
+        var copies = set.Replicas.ShownWith(expire.Id).ToList();
+        if (result.Status == TrackStatus.Untracked && (copies.Count > 0 || set.Listing.Handover?.HasOffered(expire.Id) == true))
+        {
+            Remember(new LeaseEnd(expire.Id, expire.RenewedAt + -OfferClockError));
+            _outlived.AddRange(copies);
+        }
+
+        return result;
+    }
 
     public TrackResult End(WriteOperation.EndLease end, MonotonicTime now)
     {
-        if (_ended.Add(new LeaseEnd(end.Id, now)))
-        {
-            _forgotten++;
-        }
-
-        return set.Untrack(end.Id, end.Text is null ? RemovalCause.Untracked : RemovalCause.Removed, end.Text);
+        Remember(new LeaseEnd(end.Id, now));
+        var (id, cause, text) = UntrackOf(end);
+        return set.Untrack(id, cause, text);
     }
 
     /// <summary>Stops resending an end, because the lease has been tracked or renewed since.</summary>
     public void ForgetEnd(LeaseEnd end) => _ended.Forget(end);
 
     /// <summary>Applies an end that another node resent. Returns <c>AlreadyTracked</c> instead if the lease was renewed since.</summary>
-    public TrackResult EndAgain(WriteOperation.EndLeaseAgain end) =>
-        set.GetLocal(end.Id) is { } own && (end.UnrenewedSince == default || RenewedAt(end.Id) >= end.UnrenewedSince)
-            ? new TrackResult(TrackStatus.AlreadyTracked, own.Ref)
-            : set.Untrack(end.Id, RemovalCause.Untracked);
+    public TrackResult EndAgain(WriteOperation.EndLeaseAgain end, MonotonicTime now)
+    {
+        if (set.GetLocal(end.Id) is not { } own)
+            return new TrackResult(TrackStatus.NotTracked, null);
+        if (!HasEffect(end, now))
+            return new TrackResult(TrackStatus.AlreadyTracked, own.Ref);
+
+        // The user was last seen when the lease ended on the other node.
+        silentOwners.Add(end.Id, end.UnrenewedSince);
+        return set.Untrack(end.Id, RemovalCause.Untracked);
+    }
 
     /// <summary>Lists a presence again after the shard has crashed and restarted. Only a lease has a term above 0.</summary>
-    public void Replay(Presence presence, MonotonicTime renewedAt, TimeSpan lease)
+    public void Replay(ReplayedPresence replayed)
     {
+        var presence = replayed.Presence;
         var track = new WriteOperation.Track(presence.Id, presence.Ref, presence.Meta, presence.LeaveGrace, OrUpdate: false)
         {
             Since = presence.SinceUnixSeconds,
@@ -132,9 +180,9 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
         };
         set.Track(track, presence.Term);
         if (presence.Term > 0)
-        {
-            _renewals[presence.Id] = (renewedAt, lease);
-        }
+            _renewals[presence.Id] = (replayed.RenewedAt, replayed.Lease);
+        if (replayed.IsInherited)
+            _inherited[presence.Id] = true;
     }
 
     /// <summary>
@@ -163,18 +211,17 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
             // A presence that replaces one of another node during its leave grace appears as an update.
             var listed = batch
                 .AllDiffs.SelectMany(diff => diff.Events)
-                .Where(change =>
-                    change is { Kind: not PresenceEventKind.Left, Presence.Term: > 0 }
-                    && change.Previous?.Node != change.Presence.Node
-                    && change.Presence.Replica != set.Self
-                )
-                .Select(change => change.Presence);
+                .Where(change => change.Kind != PresenceEventKind.Left && change.Previous?.Node != change.Presence.Node)
+                .Select(change => change.Presence)
+                .Concat(batch.AllDiffs.SelectMany(diff => diff.Moves).Select(move => move.To))
+                .Where(presence => presence.Term > 0 && presence.Replica != set.Self);
             foreach (var ofHolder in listed.GroupBy(presence => presence.Node))
-            {
                 ResendEnds(ofHolder.Key, ofHolder, EndCallTime, now, effects);
-            }
+            foreach (var ofHolder in _outlived.GroupBy(presence => presence.Node))
+                ResendEnds(ofHolder.Key, ofHolder, ageMin: default, now, effects);
         }
 
+        _outlived.Clear();
         if (_forgotten > 0)
         {
             effects.Add(new ReplicationEffect.ReportLeaseEndsDropped(_forgotten));
@@ -184,6 +231,25 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
 
     // The reason must not reveal an invisible successor.
     private static RemovalCause CauseOfReplacement(bool isInvisible) => isInvisible ? RemovalCause.Untracked : RemovalCause.Replaced;
+
+    private static WriteOperation.Untrack UntrackOf(WriteOperation.EndLease end) =>
+        new(end.Id, end.Text is null ? RemovalCause.Untracked : RemovalCause.Removed, end.Text);
+
+    /// <summary>False for a renewal that comes too late, and for an expiry or a repeated end that a renewal has overtaken.</summary>
+    private bool HasEffect(WriteOperation operation, MonotonicTime now) =>
+        operation switch
+        {
+            WriteOperation.Renew renew => !(now > renew.Until),
+            WriteOperation.Expire expire => RenewedAt(expire.Id) <= expire.RenewedAt,
+            WriteOperation.EndLeaseAgain end => end.UnrenewedSince != default && RenewedAt(end.Id) < end.UnrenewedSince,
+            _ => true,
+        };
+
+    private void Remember(LeaseEnd end)
+    {
+        if (_ended.Add(end))
+            _forgotten++;
+    }
 
     private TrackResult UntrackMoved(PresenceId id, RemovalCause cause)
     {

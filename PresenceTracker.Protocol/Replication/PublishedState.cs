@@ -41,8 +41,14 @@ public sealed record ChangeBatch(ulong Version, ImmutableArray<TopicDiff> Diffs)
     /// <summary>One diff for each topic whose invisible presences changed. Subscribers never receive these.</summary>
     public ImmutableArray<TopicDiff> InvisibleDiffs { get; init; } = [];
 
+    /// <summary>
+    /// The leaves of visible local leases that no diff has, because another copy has the same ref. They count for last-seen times, as each
+    /// of the two holders can see its own copy end first.
+    /// </summary>
+    internal ImmutableArray<PresenceEvent> UnseenLeaves { get; init; } = [];
+
     /// <summary>The visible and the invisible diffs.</summary>
     public ImmutableArray<TopicDiff> AllDiffs => InvisibleDiffs.IsEmpty ? Diffs : Diffs.AddRange(InvisibleDiffs);
 
-    public bool IsEmpty => Diffs.IsEmpty && InvisibleDiffs.IsEmpty;
+    public bool IsEmpty => Diffs.IsEmpty && InvisibleDiffs.IsEmpty && UnseenLeaves.IsEmpty;
 }

@@ -170,7 +170,9 @@ public sealed class ReplicationCore
         {
             // Each result captures the presence now, because a later operation of the same batch may change or end it.
             var operation = write.Operations[i];
-            results[i] = ResultOf(operation, Write(operation, now), now);
+            results[i] = Leases.TryPostpone(operation, now) is { } expected
+                ? new WriteResult(expected, null, default)
+                : ResultOf(operation, Write(operation, now), now);
         }
 
         return ImmutableCollectionsMarshal.AsImmutableArray(results);
@@ -203,9 +205,9 @@ public sealed class ReplicationCore
             WriteOperation.Renew renew => Leases.Renew(renew, now),
             WriteOperation.TakeOver takeOver => Leases.TakeOver(takeOver, now),
             WriteOperation.Release release => Leases.Release(release),
-            WriteOperation.Expire expire => Leases.Expire(expire),
+            WriteOperation.Expire expire => Leases.Expire(expire, now),
             WriteOperation.EndLease end => Leases.End(end, now),
-            WriteOperation.EndLeaseAgain end => Leases.EndAgain(end),
+            WriteOperation.EndLeaseAgain end => Leases.EndAgain(end, now),
             WriteOperation.Update update => Set.Update(update.Id, update.Ref, update.Meta, update.ExpectedRef),
             WriteOperation.SetInvisible change => Set.SetInvisible(change),
             WriteOperation.Refresh refresh => Set.Refresh(refresh.Id, refresh.Ref),
@@ -231,7 +233,7 @@ public sealed class ReplicationCore
     {
         foreach (var one in replayed.Presences)
         {
-            Leases.Replay(one.Presence, one.RenewedAt, one.Lease); // Tracks any presence again, not only a lease.
+            Leases.Replay(one); // Tracks any presence again, not only a lease.
         }
 
         // Disconnects come last, because tracking a presence would replace a disconnected presence of the same key.

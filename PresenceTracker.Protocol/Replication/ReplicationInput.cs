@@ -80,4 +80,7 @@ public readonly record struct ReplayedPresence(Presence Presence, MonotonicTime 
 {
     /// <summary>For a lease, the time from its last renewal to its expiry.</summary>
     public TimeSpan Lease { get; init; }
+
+    /// <summary>Whether it is a lease that a stopping node has handed over to this one.</summary>
+    internal bool IsInherited { get; init; }
 }

@@ -85,6 +85,9 @@ internal sealed class TopicTable
         /// <summary>Presences that replaced identical-looking ones, as after a shard restart, without an event. Usually null.</summary>
         public List<Presence>? Exchanged { get; set; }
 
+        /// <inheritdoc cref="TopicDiff.Moves"/>
+        public List<LeaseMove>? Moves { get; set; }
+
         public void Begin(TopicView before, object? editToken)
         {
             _before = before;
@@ -93,9 +96,13 @@ internal sealed class TopicTable
 
         public TopicDiff Complete(ulong version)
         {
-            var diff = new TopicDiff(_before, Topic.Complete(version), [.. Events]) { Exchanged = Exchanged is null ? [] : [.. Exchanged] };
+            var diff = new TopicDiff(_before, Topic.Complete(version), [.. Events])
+            {
+                Exchanged = Exchanged is null ? [] : [.. Exchanged],
+                Moves = Moves is null ? [] : [.. Moves],
+            };
             Begin(EmptyView, editToken: null);
-            Exchanged = null;
+            (Exchanged, Moves) = (null, null);
             Events.Clear();
             if (Events.Capacity > pooledEventsMax)
                 Events.Capacity = 0;

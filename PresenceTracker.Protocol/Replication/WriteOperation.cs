@@ -71,8 +71,8 @@ public abstract record WriteOperation(PresenceId Id)
     internal sealed record TakeOver(OfferedLease Lease, string Ref, MonotonicTime Until) : WriteOperation(Lease.Id);
 
     /// <summary>Ends a stopping node's presence of a lease, if a newer one is listed or the lease has ended at its receiver.</summary>
-    /// <param name="AcceptedAt">When the receiver accepted the lease; null if a missing successor does not prove an end.</param>
-    internal sealed record Release(PresenceId Id, MonotonicTime? AcceptedAt) : WriteOperation(Id);
+    /// <param name="HasReceiversState">Whether this node lists what the receiver holds, so that a missing successor proves an end.</param>
+    internal sealed record Release(PresenceId Id, bool HasReceiversState) : WriteOperation(Id);
 
     /// <summary>Makes an existing presence invisible or visible.</summary>
     /// <param name="Since">The new <see cref="Presence.SinceUnixSeconds"/>, if the visibility changes.</param>

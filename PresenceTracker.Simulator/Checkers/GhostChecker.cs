@@ -22,7 +22,7 @@ internal sealed class GhostChecker : Checker
             }
 
             var presence = change.Presence;
-            if (node.Cluster.Truth.Find(presence.Ref) is not { } entry)
+            if (node.Cluster.Truth.Find(presence) is not { } entry)
             {
                 throw Violation($"{node} shows {presence}, which was never tracked");
             }

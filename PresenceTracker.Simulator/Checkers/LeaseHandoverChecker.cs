@@ -24,19 +24,24 @@ internal sealed class LeaseHandoverChecker : Checker
     /// <summary>A shard of the node will crash, and may then briefly lack the presences of other nodes.</summary>
     public void IgnoreReadsOf(SimulatedNode node) => _ignored = node;
 
+    /// <summary>Whether no fault can make the node lose the key, if only briefly.</summary>
+    public bool IsUndisturbed(SimulatedNode node, string key) =>
+        node != _ignored && Leases.TryGetValue(key, out var lease) && !MayBeLost(lease);
+
     public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
     {
         foreach (var diff in batch.AllDiffs.Where(_ => node != _ignored))
         {
-            foreach (var (kind, presence, _, reason) in diff.Events.Where(change => Leases.ContainsKey(change.Presence.Key)))
+            var changes = diff.Events.Concat(diff.Moves.Select(move => PresenceEvent.Updated(move.From, move.To)));
+            foreach (var (kind, presence, _, reason) in changes.Where(change => Leases.ContainsKey(change.Presence.Key)))
             {
                 var lease = Leases[presence.Key];
                 _everHeld[(presence.Node.Incarnation.ProcessId, presence.Key)] = true;
-                if ((presence.IsInvisible, presence.SinceUnixSeconds) != (lease.IsInvisible, lease.Since))
+                if (presence.SinceUnixSeconds != lease.Since || (presence.IsInvisible != lease.IsInvisible && !lease.WasHidden))
                     throw Violation($"{node} lists {presence} with another visibility or join time");
 
-                var mayExpire = reason == LeaveReason.LeaseExpired && lease.WrittenAt is null;
-                if (kind == PresenceEventKind.Left && !diff.After.Contains(presence.Key) && MustBeListed(lease, node) && !mayExpire)
+                var mayLeave = lease.WasHidden || (reason == LeaveReason.LeaseExpired && lease.WrittenAt is null);
+                if (kind == PresenceEventKind.Left && !diff.After.Contains(presence.Key) && MustBeListed(lease, node) && !mayLeave)
                     throw Violation($"{node} shows {presence} offline ({reason})");
             }
         }
@@ -45,13 +50,17 @@ internal sealed class LeaseHandoverChecker : Checker
     public override void Reported(SimulatedNode node, KeyEvent report)
     {
         var lease = Leases[report.Presence.Key];
-        if (report is { ChangesKey: true, IsLeave: true } && node != _ignored && lease.WrittenAt is not null && MustBeListed(lease, node))
+        var mustBeOnline = lease is { WrittenAt: not null, WasHidden: false } && MustBeListed(lease, node);
+        if (report is { ChangesKey: true, IsLeave: true } && node != _ignored && mustBeOnline)
             throw Violation($"{node} reports {report.Presence} as gone");
     }
 
     public override void TimePassed(SimulatedCluster cluster)
     {
         var now = cluster.Events.Now;
+        if (Leases.Values.FirstOrDefault(lease => lease.WasMissedByEnd && !MayBeLost(lease)) is { } missed)
+            throw Violation($"an end of {missed.Id} found nothing, although its track had returned");
+
         foreach (var node in cluster.Running.Where(node => node.IsReady && node != _ignored))
         {
             foreach (var lease in Leases.Values.Where(lease => now - lease.WrittenAt > ReplicatedWithin))
@@ -61,6 +70,8 @@ internal sealed class LeaseHandoverChecker : Checker
                 var newest = listed.Where(presence => !_losing.Contains(presence.Node.Incarnation.ProcessId)).MaxBy(one => one.Term);
                 if (newest is not null && (lease.HasEnded || now - lease.ExpiresAt > ReplicatedWithin))
                     throw Violation($"{node} lists {newest}, which has {(lease.HasEnded ? "ended" : "expired")}");
+                if (lease.WasHidden && newest is { IsInvisible: false })
+                    throw Violation($"{node} shows {newest}, which was hidden");
                 if (MustBeListed(lease, node) && (newest?.LeaveGrace != lease.LeaveGrace || !newest.Meta.StructurallyEquals(lease.Meta)))
                     throw Violation($"{node} does not list the last write of {lease.Id}, but {newest?.ToString() ?? "nothing"}");
             }
@@ -72,7 +83,11 @@ internal sealed class LeaseHandoverChecker : Checker
     {
         foreach (var node in cluster.Running)
         {
-            foreach (var lease in Leases.Values.Where(lease => lease is { HasEnded: false, WrittenAt: not null } && !MayBeLost(lease)))
+            foreach (
+                var lease in Leases.Values.Where(lease =>
+                    lease is { HasEnded: false, WasHidden: false, WrittenAt: not null } && !MayBeLost(lease)
+                )
+            )
             {
                 var error = node.LastSeen.Find(lease.Id.Key) - lease.SeenAt;
                 if (lease.IsInvisible ? error is not null : error is null || Math.Abs(error.Value) > LastSeenTolerance.Ticks)

@@ -43,6 +43,7 @@ internal sealed class SimulatedLastSeen(SimulatedNode node, LastSeenBacklog? bac
     public void Record(ChangeBatch batch)
     {
         var leaves = batch.Diffs.SelectMany(diff => diff.Events).Where(change => change.Kind == PresenceEventKind.Left).ToList();
+        leaves.AddRange(batch.UnseenLeaves);
         if (Node.Options.HasTables && leaves.Count > 0 && _part.Record(leaves, batch.TimedOut))
             Tell(Name, new LeavesRecorded());
         foreach (var diff in batch.Diffs)

@@ -16,10 +16,14 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
     private readonly Prng _prng = new(cluster.Options.Seed ^ Salt);
     private readonly SortedDictionary<string, LastReport> _lastReports = new(StringComparer.Ordinal);
     private bool _haveFaultsEnded;
+    private MonotonicTime _busyUntil;
 
     public event Action<SimulatedNode, IReadOnlyList<KeyEvent>>? Sent;
 
     public ReceiverHealth Health { get; set; }
+
+    /// <summary>If set, the receiver handles one request at a time, and needs this long for each.</summary>
+    public TimeSpan? RequestTime { get; set; }
 
     public ReceiverState Fold { get; } = new();
 
@@ -74,7 +78,11 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
     {
         var health = Health;
         cluster.Coverage.Add($"receiver: {health}");
-        cluster.Events.After((health == ReceiverHealth.Slow ? SlowLatency : Latency) * _prng.NextDouble(), () =>
+        var now = cluster.Events.Now;
+        if (RequestTime is { } time)
+            _busyUntil = (_busyUntil > now ? _busyUntil : now) + time;
+        var latency = (health == ReceiverHealth.Slow ? SlowLatency : Latency) * _prng.NextDouble();
+        cluster.Events.After(RequestTime is null ? latency : _busyUntil - now, () =>
         {
             if (health is ReceiverHealth.Healthy or ReceiverHealth.Slow or ReceiverHealth.StoresAndFails)
                 store();

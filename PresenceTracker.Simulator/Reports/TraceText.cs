@@ -31,6 +31,8 @@ internal static class TraceText
             LeaseMessage.LeaseRequest request => $"LeaseRequest {request.Token} {string.Join(", ", request.Calls)}",
             Protocol.Handovers.HandoverMessage.Offer offer =>
                 $"Offer {offer.Token} {string.Join(", ", offer.Leases.Select(one => one.Id))}",
+            LeaseMessage.HolderRequest request =>
+                $"HolderRequest {request.Token} {request.Call.Action} {string.Join(", ", request.Call.Ids)}",
             LeaseMessage.LeaseAnswer answer => $"LeaseAnswer {answer.Token} {string.Join(", ", answer.Results)}",
             _ => message.ToString(),
         };

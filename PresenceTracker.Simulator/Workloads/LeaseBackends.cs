@@ -25,6 +25,16 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
             Create(node, prng.Chance(expiringShare) ? AgeAtHandover + NextDelay() : NextDuration());
     }
 
+    /// <summary>Tracks leases through random nodes, for backends that make no further call.</summary>
+    public void PopulateQuietly(int count, TimeSpan duration)
+    {
+        for (; count > 0; count--)
+            Create(AnyNode(), duration);
+    }
+
+    /// <summary>Tracks a lease through one node, and ends it through any node as soon as that call has returned.</summary>
+    public void TrackAndEnd() => Create(AnyNode(), NextDuration(), then: lease => End(lease, AnyNode()));
+
     /// <summary>Returns a delay that ends in some step of a handover that begins now.</summary>
     public TimeSpan NextDelay() =>
         prng.Between(TimeSpan.Zero, prng.Chance(0.7) ? 10 * cluster.Options.DelayMean : TimeSpan.FromMilliseconds(150));
@@ -32,30 +42,36 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
     /// <summary>Makes no more calls through a node, because its application has stopped.</summary>
     public void Avoid(SimulatedNode node) => _avoided.Add(node);
 
-    public void WriteSoon(SimulatedNode stopping)
+    public void WriteSoon(SimulatedNode stopping, bool tracksNew)
     {
         _stopping.Add(stopping);
-        Create(stopping, NextDuration());
+        if (tracksNew)
+            Create(stopping, NextDuration());
         foreach (var lease in leases.Values.Where(_ => prng.Chance(0.4)))
             cluster.Events.After(NextDelay(), () => Write(lease, stopping));
     }
+
+    private SimulatedNode AnyNode() => prng.Pick(cluster.Running.Except(_avoided).Where(node => node.IsReady).ToList());
 
     private TimeSpan NextDuration() => TimeSpan.FromSeconds(prng.Between(8.0, 16));
 
     private Meta NextMeta() => Meta.TryParse($$"""{"version":{{++_lastMeta}},"padding":"{{_padding}}"}""", out _)!;
 
-    private void Create(SimulatedNode node, TimeSpan duration)
+    private void Create(SimulatedNode node, TimeSpan duration, Action<ExpectedLease>? then = null)
     {
         var id = new PresenceId($"room:{leases.Count % 3}", $"user{leases.Count}", $"lease:{leases.Count}");
         var grace = TimeSpan.FromSeconds(prng.Chance(0.2) ? 1 : 0);
         var lease = leases[id.Key] = new ExpectedLease(id, prng.Chance(0.2), cluster.UnixMilliseconds / 1000, grace);
-        Call(lease, node, Renewal(lease, node, duration) with { IsInvisible = lease.IsInvisible }, then: () => { });
+        Call(lease, node, Renewal(lease, node, duration) with { IsInvisible = lease.IsInvisible }, () => then?.Invoke(lease));
     }
 
     private WriteOperation.Track Renewal(ExpectedLease lease, SimulatedNode node, TimeSpan duration)
     {
         (lease.Meta, lease.ExpiresAt, lease.SeenAt) = (NextMeta(), cluster.Events.Now + duration, SimulatedTable.UtcNowOf(node));
-        return new(lease.Id, node.NextRef(), lease.Meta, lease.LeaveGrace, OrUpdate: true, duration, lease.Since);
+        return new(lease.Id, node.NextRef(), lease.Meta, lease.LeaveGrace, OrUpdate: true, duration, lease.Since)
+        {
+            IsInvisible = lease.WasHidden ? true : null,
+        };
     }
 
     private void Write(ExpectedLease lease, SimulatedNode stopping)
@@ -66,17 +82,18 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
             return;
 
         var node = nodes.Contains(stopping) && prng.Chance(0.3) ? stopping : prng.Pick(nodes);
-        switch (prng.Next(7))
+        switch (prng.Next(9))
         {
-            case 0:
-                lease.HasEnded = true;
-                Call(lease, node, WriteOperation.EndOf(lease.Id), MaybeAgain);
+            case 0 or 1:
+                End(lease, node, isJustTracked: false);
                 break;
-            case 1:
-                // A ban ends its user's presences with this call.
-                (lease.HasEnded, lease.WrittenAt) = (true, null);
-                cluster.Trace.Write(node, $"bans {lease.Id}");
-                node.Forwarding.Order(HolderAction.Disconnect, lease.Id.Owner, _ => lease.WrittenAt = cluster.Events.Now);
+            case 4:
+                lease.WasHidden = !lease.IsInvisible;
+                Call(lease, node, Renewal(lease, node, NextDuration()), MaybeAgain);
+                break;
+            case 5 when cluster.Events.Now - lease.WrittenAt > TakeoverMax:
+                // A copy that misses this renewal would outlast it. As for an end, the guarantees need a round trip since the previous one.
+                Call(lease, node, Renewal(lease, node, TimeSpan.FromSeconds(prng.Between(1.0, 2))), MaybeAgain);
                 break;
             case 2 or 3:
                 lease.Meta = NextMeta();
@@ -97,6 +114,26 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
             if (prng.Chance(0.5))
                 Write(lease, stopping);
         }
+    }
+
+    private void End(ExpectedLease lease, SimulatedNode node, bool isJustTracked = true)
+    {
+        (lease.HasEnded, lease.WrittenAt) = (true, null);
+        cluster.Trace.Write(node, $"ends {lease.Id}");
+        if (prng.Chance(0.5))
+        {
+            // A ban or kick ends its user's presences with this call.
+            node.Forwarding.Order(HolderAction.Disconnect, lease.Id.Owner, count => OnEnded(count > 0));
+            return;
+        }
+
+        node.Forwarding.Write([WriteOperation.EndOf(lease.Id)], results =>
+        {
+            if (results is [{ Status: not TrackStatus.Unanswered and var status }])
+                OnEnded(status == TrackStatus.Untracked);
+        });
+
+        void OnEnded(bool wasFound) => (lease.WrittenAt, lease.WasMissedByEnd) = (cluster.Events.Now, isJustTracked && !wasFound);
     }
 
     private void Call(ExpectedLease lease, SimulatedNode node, WriteOperation operation, Action then)
@@ -149,4 +186,10 @@ internal sealed record ExpectedLease(PresenceId Id, bool IsInvisible, long Since
 
     /// <summary>Whether it was untracked, or its user was banned.</summary>
     public bool HasEnded { get; set; }
+
+    /// <summary>Whether the call that ended it right after its track reported that there was no such lease.</summary>
+    public bool WasMissedByEnd { get; set; }
+
+    /// <summary>Whether a renewal has made it invisible.</summary>
+    public bool WasHidden { get; set; }
 }

@@ -5,46 +5,60 @@ internal sealed class Truth
 {
     private readonly SortedDictionary<string, TruthEntry> _byRef = new(StringComparer.Ordinal);
     private readonly SortedDictionary<PresenceId, List<TruthEntry>> _byId = new(PresenceIdOrder.Instance);
-    private readonly SortedDictionary<ulong, SortedDictionary<PresenceId, string>> _current = [];
+    private readonly SortedDictionary<ulong, SortedDictionary<PresenceId, TruthEntry>> _current = [];
     private readonly SortedDictionary<string, uint> _highestAttempts = new(StringComparer.Ordinal);
     private bool _isStopped;
 
+    /// <summary>Returns the entry of the node that issued the ref.</summary>
     public TruthEntry? Find(string @ref) => _byRef.GetValueOrDefault(@ref);
+
+    /// <summary>Like the other overload, but a lease that was handed over has an entry for each of its terms.</summary>
+    public TruthEntry? Find(Presence presence) =>
+        _byId
+            .GetValueOrDefault(presence.Id)
+            ?.FindLast(entry =>
+                entry.Presence.HasSameRef(presence)
+                && entry.Presence.Term == presence.Term
+                && entry.Presence.Node.IsSameProcess(presence.Node)
+            )
+        ?? Find(presence.Ref);
 
     /// <summary>Returns the node's own current presences.</summary>
     public IEnumerable<PresenceId> IdsOf(SimulatedNode node) => CurrentOf(node).Keys;
 
     /// <summary>The ref under which the node lists the presence; null if it does not.</summary>
-    public string? RefOf(SimulatedNode node, PresenceId id) => CurrentOf(node).GetValueOrDefault(id);
+    public string? RefOf(SimulatedNode node, PresenceId id) => EntryOf(node, id)?.Presence.Ref;
 
     /// <summary>Stops recording, to save memory in runs without checkers.</summary>
     public void Stop() => _isStopped = true;
 
     public void Written(SimulatedNode node, WriteOperation operation, WriteResult result)
     {
-        if (_isStopped)
+        // A write that a handover has postponed is recorded when it is applied.
+        if (_isStopped || result is { Result.Status: TrackStatus.Updated, Presence: null })
             return;
 
         if (operation is WriteOperation.Disconnect)
             Disconnected(node, operation.Id);
-        if (operation is WriteOperation.Track && RefOf(node, operation.Id) is { } known)
-            _byRef[known].IsDisconnected = false;
+        if (operation is WriteOperation.Track && EntryOf(node, operation.Id) is { } known)
+            known.IsDisconnected = false;
 
         switch (result.Result.Status)
         {
-            case TrackStatus.Tracked when operation is WriteOperation.Track or WriteOperation.TakeOver:
-                Add(node, result.Presence!).IsInvisible = RequestedInvisibility(operation) ?? false;
+            case TrackStatus.Tracked when operation is WriteOperation.Track or WriteOperation.TakeOver && result.Presence is { } tracked:
+                Add(node, tracked, keepsRef: operation is WriteOperation.TakeOver { Lease.Ref: not null }).IsInvisible =
+                    RequestedInvisibility(operation) ?? false;
                 break;
             case TrackStatus.Updated:
-                var previous = RefOf(node, operation.Id);
-                var next = Add(node, result.Presence!);
+                var previous = EntryOf(node, operation.Id);
+                var next = Add(node, result.Presence!, keepsRef: false);
                 if (previous is not null)
                 {
                     // A change of visibility is a leave and a join, not an update.
-                    next.IsInvisible = RequestedInvisibility(operation) ?? _byRef[previous].IsInvisible;
-                    if (next.IsInvisible == _byRef[previous].IsInvisible)
-                        _byRef[previous].Next = next;
-                    next.IsDisconnected = _byRef[previous].IsDisconnected;
+                    next.IsInvisible = RequestedInvisibility(operation) ?? previous.IsInvisible;
+                    if (next.IsInvisible == previous.IsInvisible)
+                        previous.Next = next;
+                    next.IsDisconnected = previous.IsDisconnected;
                 }
 
                 break;
@@ -57,16 +71,13 @@ internal sealed class Truth
     /// <summary>Records that the node has ended the presence, if it had one with that id.</summary>
     public void Ended(SimulatedNode node, PresenceId id)
     {
-        if (CurrentOf(node).Remove(id, out var @ref))
-        {
-            _byRef[@ref].HasEnded = true;
-        }
+        if (CurrentOf(node).Remove(id, out var entry))
+            entry.HasEnded = true;
     }
 
     public void Disconnected(SimulatedNode node, PresenceId id)
     {
-        if (RefOf(node, id) is { } @ref)
-            _byRef[@ref].IsDisconnected = true;
+        EntryOf(node, id)?.IsDisconnected = true;
     }
 
     /// <summary>
@@ -75,10 +86,9 @@ internal sealed class Truth
     /// </summary>
     public bool MayEnd(SimulatedNode node, PresenceId id)
     {
-        if (RefOf(node, id) is not { } @ref)
+        if (EntryOf(node, id) is not { } own)
             return true;
 
-        var own = _byRef[@ref];
         return own.IsDisconnected || IsSuperseded(own.Presence) || _byId[id].Exists(other => other.Presence.IsNewerThan(own.Presence));
     }
 
@@ -98,24 +108,27 @@ internal sealed class Truth
             _ => null,
         };
 
-    private TruthEntry Add(SimulatedNode node, Presence presence)
+    private TruthEntry? EntryOf(SimulatedNode node, PresenceId id) => CurrentOf(node).GetValueOrDefault(id);
+
+    private TruthEntry Add(SimulatedNode node, Presence presence, bool keepsRef)
     {
         Ended(node, presence.Id);
         var entry = new TruthEntry(node, presence);
         if (presence.Attempt.Client != 0 && presence.Attempt.Number >= _highestAttempts.GetValueOrDefault(ClientInTopic(presence)))
             _highestAttempts[ClientInTopic(presence)] = presence.Attempt.Number;
-        _byRef.Add(presence.Ref, entry);
+        if (!keepsRef || !_byRef.ContainsKey(presence.Ref))
+            _byRef.Add(presence.Ref, entry);
         _byId.TryAdd(presence.Id, []);
         _byId[presence.Id].Add(entry);
-        CurrentOf(node)[presence.Id] = presence.Ref;
+        CurrentOf(node)[presence.Id] = entry;
         return entry;
     }
 
-    private SortedDictionary<PresenceId, string> CurrentOf(SimulatedNode node)
+    private SortedDictionary<PresenceId, TruthEntry> CurrentOf(SimulatedNode node)
     {
         if (!_current.TryGetValue(node.ProcessId, out var current))
         {
-            _current[node.ProcessId] = current = new SortedDictionary<PresenceId, string>(PresenceIdOrder.Instance);
+            _current[node.ProcessId] = current = new SortedDictionary<PresenceId, TruthEntry>(PresenceIdOrder.Instance);
         }
 
         return current;

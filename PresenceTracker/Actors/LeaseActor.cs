@@ -1,4 +1,5 @@
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Wire;
@@ -18,6 +19,8 @@ internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.
         if (message is LeaseEnvelope envelope)
         {
             CountReceived(envelope.From, envelope.Bytes);
+            if (envelope.Message is HandoverMessage.Offer { Leases.IsEmpty: false })
+                Runtime.WasOfferedLeases = true;
             message = new LeaseInput.MessageReceived(envelope.From, envelope.Message);
         }
 

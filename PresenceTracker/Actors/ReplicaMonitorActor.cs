@@ -82,6 +82,7 @@ internal sealed class ReplicaMonitorActor : PartActor
             Seeds = settings.Seeds,
             AwaitsMoreSeeds = hasDiscovery || settings.IsInAkkaCluster,
             UsesAkkaCluster = settings.IsInAkkaCluster,
+            HandsLeasesOver = settings.LeaseHandover,
             Token = settings.Token,
             Swim = new SwimOptions
             {

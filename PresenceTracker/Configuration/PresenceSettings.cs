@@ -48,6 +48,7 @@ public sealed partial class PresenceSettings
         LastSeenRetention = reader.DurationOrAuto("last-seen-retention", FromDays(1), FromDays(36_500));
         SubscriberQueue = reader.Integer("subscriber-queue", 1, 1_000_000);
         LeaseHandover = reader.Flag("lease-handover");
+        LeaseHandoverTimeout = reader.Duration("lease-handover-timeout", FromSeconds(1), FromMinutes(10));
         OverloadProtection = reader.Flag("overload-protection");
         OperationLogBytesMax = reader.Bytes("operation-log-size", 4 * 1024, 1024 * 1024 * 1024);
 
@@ -340,6 +341,9 @@ public sealed partial class PresenceSettings
 
     /// <inheritdoc cref="PresenceTrackerOptions.LeaseHandover"/>
     public bool LeaseHandover { get; }
+
+    /// <inheritdoc cref="PresenceTrackerOptions.LeaseHandoverTimeout"/>
+    public TimeSpan LeaseHandoverTimeout { get; }
 
     internal bool IsAkkaTlsEnabled { get; private set; }
 

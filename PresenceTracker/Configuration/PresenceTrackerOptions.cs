@@ -135,6 +135,9 @@ public sealed class PresenceTrackerOptions
         set => field = Assign(LeaseHandoverKey, value);
     }
 
+    /// <summary>How long a shutdown waits at most for the handover of leases. 1 second to 10 minutes. Default: 8 seconds.</summary>
+    public TimeSpan? LeaseHandoverTimeout { get; set; }
+
     /// <summary>
     /// The options for reading and writing all typed metas and message payloads, such as those of a source-generated context. They are
     /// copied at startup. Default: the web defaults, which use camelCase.
@@ -320,6 +323,8 @@ public sealed class PresenceTrackerOptions
             yield return SettingValue.Of(Multicast, nameof(DiscoveryMulticast), "on");
         if (LeaseHandover)
             yield return SettingValue.Of(LeaseHandoverKey, nameof(LeaseHandover), "on");
+        if (LeaseHandoverTimeout is { } timeout)
+            yield return SettingValue.Of("lease-handover-timeout", nameof(LeaseHandoverTimeout), $"{timeout:c}");
         if (LeaveGrace is { } grace)
             yield return SettingValue.Of("leave-grace", nameof(LeaveGrace), $"{grace:c}");
     }

@@ -300,8 +300,8 @@ internal static partial class NodeLog
     [LoggerMessage(
         1085,
         LogLevel.Warning,
-        "Failed to hand over {Count} leases, because no staying node accepted them in time. "
-            + "Their users are offline until their next renewal."
+        "Failed to hand over up to {Count} leases, because no staying node confirmed them in time. Those that no node has received end "
+            + "with this node. If other nodes are running, allow more time with presence.lease-handover-timeout."
     )]
     public static partial void LeaseHandoverFailed(this ILogger log, int count);
 

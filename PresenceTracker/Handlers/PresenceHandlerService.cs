@@ -114,13 +114,11 @@ internal sealed class PresenceHandlerService(
                 await calls.HandleAsync(joined, _end.Token).ConfigureAwait(false);
             await foreach (var diff in subscription.ReadAllAsync(_end.Token).ConfigureAwait(false))
             {
-                foreach (var next in diff.Topics.SelectMany(topic => HandlerEvent.Of(topic, diff.At)))
-                {
-                    if (scope == PresenceHandlerScope.EveryNode || next.Change.Presence.Node.Address == self)
-                    {
-                        await calls.HandleAsync(next, _end.Token).ConfigureAwait(false);
-                    }
-                }
+                var events = diff.Topics.SelectMany(topic =>
+                    scope == PresenceHandlerScope.EveryNode ? HandlerEvent.Of(topic, diff.At) : HandlerEvent.OfNode(topic, diff.At, self)
+                );
+                foreach (var next in events)
+                    await calls.HandleAsync(next, _end.Token).ConfigureAwait(false);
             }
         }
         catch (Exception error)

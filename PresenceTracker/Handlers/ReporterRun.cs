@@ -230,7 +230,7 @@ internal sealed class ReporterRun(
         {
             await foreach (var batch in subscription.ReadAllAsync(_reading.Token).ConfigureAwait(false))
             {
-                foreach (var diff in batch.Topics.Where(diff => !diff.Events.IsEmpty))
+                foreach (var diff in batch.Topics.Where(ShardSubscription.HasChanges))
                 {
                     if (diff.Topic == Tracker.HandlersTopic)
                         Handle(new ReportingInput.RegistryChanged(diff));

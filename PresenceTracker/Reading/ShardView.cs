@@ -121,6 +121,12 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
                 Count(previous, -1);
             }
         }
+
+        foreach (var (from, to) in diff.Moves)
+        {
+            Count(from, -1);
+            Count(to, 1);
+        }
     }
 
     /// <summary>Updates the key index. Additions come first, so a key that moves to another topic never appears offline.</summary>
@@ -129,7 +135,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         // A typical diff adds or removes one key.
         var changed = new List<(string Key, bool IsPresent)>(batch.Diffs.Length);
         List<Presence> gone = [];
-        List<PresenceEvent>? leaves = null;
+        List<PresenceEvent>? leaves = batch.UnseenLeaves.IsEmpty ? null : [.. batch.UnseenLeaves];
         foreach (var diff in batch.Diffs)
         {
             foreach (var change in diff.Events)

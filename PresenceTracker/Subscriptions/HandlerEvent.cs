@@ -10,6 +10,13 @@ internal readonly record struct HandlerEvent(PresenceEvent Change, KeyChange Key
     public static IEnumerable<HandlerEvent> Of(TopicDiff diff, DateTimeOffset at) =>
         IsInternal(diff.Topic) ? [] : KeyEvent.Of(diff, at: 0).Select(seen => Of(seen, at));
 
+    /// <summary>Returns the events of one node's presences. A lease that has moved there joins, because it is new to that node.</summary>
+    public static IEnumerable<HandlerEvent> OfNode(TopicDiff diff, DateTimeOffset at, string address) =>
+        diff
+            .Moves.Select(move => new HandlerEvent(PresenceEvent.Joined(move.To) with { At = at }, KeyChange.None))
+            .Concat(Of(diff, at))
+            .Where(next => next.Change.Presence.Node.Address == address);
+
     public static HandlerEvent Of(KeyEvent report) => Of(report, DateTimeOffset.FromUnixTimeMilliseconds(report.At));
 
     /// <summary>Returns a join for each presence that was tracked on the node at this address before the handler subscribed.</summary>

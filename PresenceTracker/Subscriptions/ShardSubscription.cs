@@ -1,9 +1,11 @@
 namespace PresenceTracker.Subscriptions;
 
-/// <summary>A subscription to all topics of one shard.</summary>
+/// <summary>A subscription to all topics of one shard. A diff can have no events, if leases have moved to another node.</summary>
 internal sealed class ShardSubscription(int shard, SubscriptionSource source, IActorRef actor) : Subscription<ShardState, ShardDiff>(source)
 {
     public int Shard { get; } = shard;
+
+    public static bool HasChanges(TopicDiff diff) => !diff.Events.IsEmpty || !diff.Moves.IsEmpty;
 
     internal override void Request() => actor.Tell(new SubscribeCall(this), ActorRefs.NoSender);
 
@@ -11,7 +13,7 @@ internal sealed class ShardSubscription(int shard, SubscriptionSource source, IA
     {
         var topics = before.Topics.Keys.Union(after.Topics.Keys, StringComparer.Ordinal);
         var diffs = topics.Select(topic => TopicDiff.Between(ViewOf(topic, before), ViewOf(topic, after)));
-        return new([.. diffs.Where(diff => !diff.Events.IsEmpty)], after.At);
+        return new([.. diffs.Where(HasChanges)], after.At);
 
         static TopicView ViewOf(string topic, ShardState state) => state.Topics.GetValueOrDefault(topic) ?? TopicView.Empty(topic);
     }
@@ -34,5 +36,5 @@ internal sealed class ShardSubscription(int shard, SubscriptionSource source, IA
         return new ShardState(after.ToImmutable(), diff.At);
     }
 
-    private protected override bool IsEmpty(ShardDiff diff) => diff.Topics.All(topic => topic.Events.IsEmpty);
+    private protected override bool IsEmpty(ShardDiff diff) => !diff.Topics.Any(HasChanges);
 }

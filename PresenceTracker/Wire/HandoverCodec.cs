@@ -60,6 +60,7 @@ internal static class HandoverCodec
             LeaveGraceMs = (uint)lease.LeaveGrace.TotalMilliseconds,
             Since = (uint)lease.Since,
             IsInvisible = lease.IsInvisible,
+            Ref = lease.Ref ?? "",
         };
 
     private static Offer DecodeOffer(in FieldIndex fields) =>
@@ -85,6 +86,7 @@ internal static class HandoverCodec
             ),
             Since = (long)Math.Min(fields.Number(Schema.OfferedLease.SinceFieldNumber), uint.MaxValue),
             IsInvisible = fields.Flag(Schema.OfferedLease.IsInvisibleFieldNumber),
+            Ref = fields.Text(Schema.OfferedLease.RefFieldNumber, WireLimits.RefBytesMax, "a ref") is { Length: > 0 } kept ? kept : null,
         };
 
     private static OfferAnswer DecodeAnswer(in FieldIndex fields) =>

@@ -50,6 +50,7 @@ internal static class MembershipCodec
             Refutation = record.Refutation,
             Release = record.Release,
             HasWithdrawn = record.HasWithdrawn,
+            HandsLeasesOver = record.HandsLeasesOver,
             Epochs =
             {
                 record.Epochs.Select(epoch => new Schema.ShardEpoch
@@ -83,6 +84,7 @@ internal static class MembershipCodec
         {
             Release = (uint)record.Number(Schema.NodeRecord.ReleaseFieldNumber, 0, int.MaxValue, "a release"),
             HasWithdrawn = record.Flag(Schema.NodeRecord.HasWithdrawnFieldNumber),
+            HandsLeasesOver = record.Flag(Schema.NodeRecord.HandsLeasesOverFieldNumber),
         };
     }
 

@@ -45,6 +45,7 @@ internal static class WireGen
         from completeAt in Number
         from release in Gen.UInt[1, int.MaxValue]
         from hasWithdrawn in Gen.Bool
+        from handsLeasesOver in Gen.Bool
         select new NodeRecord(
             node,
             refutation,
@@ -53,6 +54,7 @@ internal static class WireGen
         {
             Release = release,
             HasWithdrawn = hasWithdrawn,
+            HandsLeasesOver = handsLeasesOver,
         };
 
     private static readonly Gen<MemberUpdate> Update =
@@ -196,6 +198,7 @@ internal static class WireGen
             Math.Max(1, terms[0])
         )
         {
+            Ref = call.ExpectedRef is { Length: > 0 } kept ? kept : null,
             Retries = terms[1],
             LeaveGrace = TimeSpan.FromMilliseconds(milliseconds[1]),
             Since = call.Since,
