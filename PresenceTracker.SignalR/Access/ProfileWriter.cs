@@ -21,9 +21,6 @@ internal sealed partial class ProfileWriter(Tracker tracker, ILogger<ProfileFiel
 
     private int MetaBytesMax => tracker.Settings.MetaBytesMax;
 
-    // Leaves room for the client's fields and the authorizer's.
-    private int FieldBytesMax => MetaBytesMax - (MetaBytesMax / 4);
-
     public Meta Apply(ProfileFields profile, ClaimsPrincipal? user, Meta meta)
     {
         if ((profile.Name ?? profile.Avatar) is null || user?.Identities.Any(identity => identity.IsAuthenticated) != true)
@@ -43,9 +40,9 @@ internal sealed partial class ProfileWriter(Tracker tracker, ILogger<ProfileFiel
         }
 
         // The name never yields to the client's fields, or a client could pad its meta to get rid of it.
-        AppendIfItFits(json, NameField, profile.Name?.Invoke(user), FieldBytesMax);
+        AppendIfItFits(json, NameField, profile.Name?.Invoke(user), MetaBytesMax - "{}".Length);
         var room = MetaBytesMax - json.Count - ",}".Length;
-        AppendIfItFits(json, AvatarField, profile.Avatar?.Invoke(user), Math.Clamp(room, 0, FieldBytesMax));
+        AppendIfItFits(json, AvatarField, profile.Avatar?.Invoke(user), Math.Max(room, 0));
         json.Add((byte)'}');
         return Metas.Parse(CollectionsMarshal.AsSpan(json));
     }

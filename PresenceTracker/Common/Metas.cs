@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 
 namespace PresenceTracker;
@@ -38,23 +38,24 @@ public static class Metas
     /// </exception>
     public static Meta With<TFields>(this Meta meta, TFields fields)
     {
-        var all = JsonNode.Parse(meta.Utf8.Span)!.AsObject();
         var options = meta.JsonOptions is null ? null : OptionsWritingAllFields.GetValue(meta.JsonOptions, CopyWritingAllFields);
-        var added = JsonNode.Parse(From(fields, options, nameof(fields)).Utf8.Span)!.AsObject();
+        using var kept = JsonDocument.Parse(meta.Utf8);
+        using var added = JsonDocument.Parse(From(fields, options, nameof(fields)).Utf8);
 
         // Readers that ignore case, as System.Text.Json does on the web, could otherwise pick a client's "NAME" over the server's "name".
-        var names = added.Select(member => member.Key).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        foreach (var name in all.Select(member => member.Key).Where(name => names.Contains(name) && !added.ContainsKey(name)).ToList())
+        var names = added.RootElement.EnumerateObject().Select(member => member.Name).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        OrderedDictionary<string, JsonProperty> all = [];
+        foreach (var member in kept.RootElement.EnumerateObject())
         {
-            all.Remove(name);
+            if (!names.Contains(member.Name) || added.RootElement.TryGetProperty(member.Name, out _))
+                all[member.Name] = member;
         }
 
-        foreach (var (name, value) in added)
-        {
-            all[name] = value?.DeepClone();
-        }
+        foreach (var member in added.RootElement.EnumerateObject())
+            all[member.Name] = member;
 
-        return From(all).WithJsonOptions(meta.JsonOptions);
+        // The members are copied as they are written, because a JSON writer would escape their text and can make it six times as large.
+        return Parse(Encoding.UTF8.GetBytes($"{{{string.Join(',', all.Values)}}}"), nameof(fields)).WithJsonOptions(meta.JsonOptions);
     }
 
     /// <summary>

@@ -30,8 +30,16 @@ public sealed class ProfileClaimTests : WebServerTest
         Assert.Empty(_log.Entries);
     }
 
+    [Fact]
+    public async Task A_picture_that_nearly_fills_the_meta_is_kept()
+    {
+        var picture = new string('A', 4_000);
+
+        Assert.Equal($$"""{"avatar":"{{picture}}"}""", await JoinAsync(Room, $$"""{"picture":"{{picture}}"}""", "{}"));
+    }
+
     [Theory]
-    [InlineData("picture", "avatar", 3_500, 0)]
+    [InlineData("picture", "avatar", 3_500, 600)]
     [InlineData("picture", "avatar", 9_000, 0)]
     [InlineData("picture", "avatar", 2_000, 3_000)]
     [InlineData("name", "name", 5_000, 0)]

@@ -155,6 +155,7 @@ public sealed class SafeDefaultsTests : WebServerTest
     }
 
     [Theory]
+    [InlineData("""{"status":"<жду>","Name":"x"}""", """{"status":"<жду>","name":"Ann"}""")]
     [InlineData("""{"NAME":"x"}""", """{"name":"Ann"}""")]
     [InlineData("""{"name":"x","Name":"y","a":1,"A":2}""", """{"name":"Ann","a":1,"A":2}""")]
     public void A_stamped_field_replaces_every_spelling_of_its_name(string sent, string listed) =>
