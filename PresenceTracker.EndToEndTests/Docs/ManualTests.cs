@@ -49,7 +49,7 @@ public sealed class ManualTests
     [InlineData("docs/getting-started/concepts.md")]
     public async Task An_introductory_program_prints_no_log_lines_with_its_output(string page)
     {
-        var example = Example.In(page).First();
+        var example = Example.In(page).First(example => example.Printed.Count > 0);
         using var program = new CompiledProgram(example.Text, CompilerInputs.WebUsings);
         await using var process = program.Start();
 

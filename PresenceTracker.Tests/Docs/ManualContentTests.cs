@@ -17,15 +17,25 @@ public sealed class ManualContentTests
         Assert.Equal(["README.md", "docs/README.md"], Manual.Pages.Except(linked));
     }
 
-    /// <summary><c>ManualTests</c> runs every program that is followed by its output.</summary>
+    /// <summary><c>QuickStartTests</c> builds and runs the quick start.</summary>
     [Fact]
-    public void The_README_opens_with_a_program_that_tracks_lists_and_subscribes()
+    public void The_README_opens_with_setup_lines_from_its_quick_start()
     {
         var first = Example.In("README.md").First();
+        var program = ManualProgram.All.Single(program => program.Name == "Hello").Files["Program.cs"];
 
-        Assert.Equal("csharp", first.Language);
-        Assert.Matches(@"(?s)\.TrackAsync\(.*\.List\(.*\.SubscribeAsync\(", first.Text);
-        Assert.NotEmpty(first.Printed);
+        Assert.Matches(@"(?s)\.AddPresence\(.*\.MapPresenceHub\(", first.Text);
+        Assert.Empty(first.Text.Split('\n').Except(program.Split('\n')));
+    }
+
+    /// <summary><c>ManualTests</c> runs every program that is followed by its output.</summary>
+    [Fact]
+    public void The_README_has_a_program_that_tracks_lists_and_subscribes()
+    {
+        var program = Assert.Single(Example.In("README.md"), example => example.Printed.Count > 0);
+
+        Assert.Equal("csharp", program.Language);
+        Assert.Matches(@"(?s)\.TrackAsync\(.*\.List\(.*\.SubscribeAsync\(", program.Text);
     }
 
     /// <summary><c>RecordViewersTests</c> runs the sample, and adds the guide's last example to it.</summary>
