@@ -27,10 +27,10 @@ internal sealed class ConnectionsScenario(bool isOverload, int perHost, int seco
             ? "As `connections`, but three Hosts share the rooms and the updates. "
                 + "With their clients, they saturate both cores, so this tests whether users "
                 + "stay online under overload. Memory is that of the largest Host, and includes the presences of the other two."
-            : "One Host serves Phoenix Channels clients in rooms of ten. They send a heartbeat every 30 s, and 1,000 updates per second "
-                + $"in total, starting with a {WarmUpSeconds} s warm-up. The run fails if a connection is dropped or a member misses an "
-                + "update. Memory is the growth of the server process. The baseline is a bare WebSocket server with the load of one Host, "
-                + $"measured for up to {BaselineSecondsMax} s.";
+            : "One standalone server serves Phoenix Channels clients in rooms of ten. They send a heartbeat every 30 s, and 1,000 "
+                + $"updates per second in total, starting with a {WarmUpSeconds} s warm-up. The run fails if a connection is dropped or a "
+                + "member misses an update. Memory is the growth of the server process. The baseline is a bare WebSocket server with the "
+                + $"load of one server, measured for up to {BaselineSecondsMax} s.";
 
     // Per Host, which makes 1,000 in the cluster.
     private int PerSecond => isOverload ? 334 : 1_000;
@@ -44,7 +44,7 @@ internal sealed class ConnectionsScenario(bool isOverload, int perHost, int seco
         var baseline = await MeasureAsync(Math.Min(seconds, BaselineSecondsMax), server);
         return
         [
-            new("connections per Host", "", perHost, [], []),
+            new("connections per server", "", perHost, [], []),
             new("duration", " s", seconds, [], []),
             new(
                 "memory per connection",
@@ -59,7 +59,7 @@ internal sealed class ConnectionsScenario(bool isOverload, int perHost, int seco
             new("latency to all members, median", " ms", ours.Times.Median, [], []),
             new("latency to all members, p99", " ms", ours.Times.Percentile99, [], []),
             new("longest latency", " ms", ours.Times.Longest, [], []),
-            new("CPU use per Host", " cores", ours.Cores, [], []),
+            new("CPU use per server", " cores", ours.Cores, [], []),
         ];
     }
 

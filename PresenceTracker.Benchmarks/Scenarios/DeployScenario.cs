@@ -42,17 +42,18 @@ internal sealed class DeployScenario(DeployKind kind, int clients, int servers, 
     public override string Method =>
         kind switch
         {
-            DeployKind.Large => "Three Hosts with default options and a webhook serve clients that are each in "
-                + $"{Crowd.RoomsPerClient} rooms of "
-                + $"{Crowd.RoomSize}. One member of each room is our .NET client, which reports who goes offline. The others are minimal "
-                + "SignalR and Phoenix clients with the retry delays of those libraries. A new Host starts, and an old one gets SIGTERM; "
-                + "`--long` replaces all. Then one Host is killed. The balancer polls readiness once a second and picks the Host with the "
-                + "fewest clients. It copies no bytes: clients connect directly, ours after a redirect. Latency is the time from an "
-                + $"update to its own diff. {ProbeProcess.ClientsPerServer} more clients of each Host measure it "
-                + $"from a separate process, with {ProbeProcess.UpdatesPerSecond} updates per second in all. "
-                + $"{Crowd.Listeners} of our clients receive up to 10 numbered messages per second until the kill. "
-                + "CPU time per rejoin covers the whole first replacement, including the work for connected clients. `--clients` "
-                + "and `--servers` set the size.",
+            DeployKind.Large => "Three standalone servers run with default options and a webhook. A new server starts, and an old one "
+                + "gets SIGTERM. Then one server is killed. `--long` replaces all servers before the kill, and `--clients` and "
+                + "`--servers` set the size.\n\n"
+                + $"- **Clients.** Each is in {Crowd.RoomsPerClient} rooms of {Crowd.RoomSize}. One member of each room is our .NET "
+                + "client, which reports who goes offline. The others are minimal SignalR and Phoenix clients with the retry delays of "
+                + "those libraries.\n"
+                + "- **Load balancer.** It polls readiness once a second, and picks the server with the fewest clients. It does not "
+                + "proxy the traffic: clients connect directly, ours after a redirect.\n"
+                + $"- **Latency** is the time from an update to its own diff. {ProbeProcess.ClientsPerServer} more clients of each "
+                + $"server measure it from a separate process, with {ProbeProcess.UpdatesPerSecond} updates per second in total.\n"
+                + $"- **Messages.** {Crowd.Listeners} of our clients receive up to 10 numbered messages per second until the kill.\n"
+                + "- **CPU time per rejoin** covers the whole first replacement, including the work for connected clients.",
             DeployKind.Small =>
                 $"As `deploy-large`, with {SmallClients} clients, half of them ours. Every Host is replaced. At the end, one "
                     + "is killed whose clients never return.",
@@ -76,7 +77,7 @@ internal sealed class DeployScenario(DeployKind kind, int clients, int servers, 
             Line("messages lost", "", run => run.Messages.Lost, isSmall ? 0 : null),
             Line("messages lost without a notice, or received twice", "", run => run.Messages.Wrong, 0),
             Line("notices of missed messages", "", run => run.Messages.Notices),
-            Line("SIGTERM until the Host has exited and all have rejoined", " s", run => run.Replacements.Max(each => each.Seconds)),
+            Line("SIGTERM until the server has exited and all have rejoined", " s", run => run.Replacements.Max(each => each.Seconds)),
             Line("kill -9: users shown offline", "", run => run.Failover.Absences.ShownOffline, 0),
             Line("kill -9: users reported to the webhook as gone", "", run => run.Failover.Absences.ReportedGone, 0),
             Line("kill -9: until all rooms are correct", " s", run => run.Failover.Seconds),

@@ -10,7 +10,7 @@ internal sealed class KillScenario(int kills) : Scenario
     public override string Title => "Failure detection time";
 
     public override string Method =>
-        $"In a three-node cluster, a process that holds {Count} presences without a leave grace is killed with kill -9, {kills} times "
+        $"In a three-node cluster, a process that has {Count} presences without a leave grace is killed with kill -9, {kills} times "
         + "at different moments. The result is the time until the last leave on one of the survivors.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
