@@ -4,7 +4,7 @@ services:
   presence:
     build: ..
     restart: unless-stopped
-    # A stopping node moves its clients to the others for up to 20 s. The default would kill it after 10 s.
+    # Allow a node 35 s to move its clients and leases and exit; see docs/reference/shutdown.md. Docker's default is 10 s.
     stop_grace_period: 35s
     deploy: { replicas: 3 }
     depends_on:

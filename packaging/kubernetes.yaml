@@ -36,7 +36,7 @@ spec:
         - { maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: { matchLabels: { app: presence } } }
       # With the container's securityContext, this meets the "restricted" Pod Security Standard. 1654 is the user of the .NET images.
       securityContext: { runAsNonRoot: true, runAsUser: 1654, runAsGroup: 1654, seccompProfile: { type: RuntimeDefault } }
-      # 5 s for preStop, up to 20 s to move the clients to other pods, and up to 10 s to exit.
+      # 5 s for preStop, and 35 s for the node to move its clients and leases to other pods and exit. See docs/reference/shutdown.md.
       terminationGracePeriodSeconds: 40
       automountServiceAccountToken: false
       volumes: [{ name: tmp, emptyDir: {} }]
