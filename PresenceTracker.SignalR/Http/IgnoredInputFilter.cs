@@ -104,10 +104,11 @@ internal sealed partial class IgnoredInputFilter
         string place
     )
     {
-        var isRemoval = HttpMethods.IsDelete(call.HttpContext.Request.Method);
+        // A route with names in its path concerns one presence.
+        var isSearch = HttpMethods.IsDelete(call.HttpContext.Request.Method) && scope.All(own => own.ParameterType != typeof(PathName));
         foreach (var own in scope)
         {
-            if (call.Arguments[own.Position] is null && ScopeParameters.IsMeantAs(own.Name!, name, value, isRemoval))
+            if (call.Arguments[own.Position] is null && ScopeParameters.IsMeantAs(own.Name!, name, value, isSearch))
             {
                 var sent = $"'{Excerpt.Of(name)}' in {place}";
                 Refusal.Invalid($"This route does not read {sent}. Use the query parameter '{own.Name}', or remove it.").Throw();

@@ -16,15 +16,15 @@ internal static partial class ScopeParameters
 
     /// <summary>Whether a name is the parameter's own in another spelling, its plural, its array or a common synonym.</summary>
     /// <param name="value">A value that asks for the default, as in <c>hidden=false</c>, loses nothing by being ignored.</param>
-    /// <param name="isRemoval">Only a removal is narrowed by an owner. On a track, <c>device</c> is more likely a description.</param>
-    public static bool IsMeantAs(string parameter, string name, string value, bool isRemoval)
+    /// <param name="isSearch">Whether an absent owner means every owner. Elsewhere, <c>device</c> is more likely a description.</param>
+    public static bool IsMeantAs(string parameter, string name, string value, bool isSearch)
     {
         var letters = string.Concat(name.Where(char.IsAsciiLetter)).ToLowerInvariant();
         return parameter switch
         {
-            "topic" => Topic().IsMatch(letters),
+            "topic" => letters.Contains("topic", StringComparison.Ordinal) || Topic().IsMatch(letters),
             "key" => Key().IsMatch(letters),
-            "owner" when isRemoval => Owner().IsMatch(letters),
+            "owner" when isSearch => Owner().IsMatch(letters),
             "invisible" => (Hidden().IsMatch(letters) && !IsOff(value)) || (Visible().IsMatch(letters) && !IsOn(value)),
             "disconnect" when IsOff(value) => false,
             _ => letters == parameter || letters == $"{parameter}s",
@@ -35,7 +35,7 @@ internal static partial class ScopeParameters
 
     private static bool IsOn(string value) => value.ToLowerInvariant() is "true" or "1" or "yes" or "on" or "visible" or "public";
 
-    [GeneratedRegex($"{Prefix}(topic|channel|chan|room|chatroom|chat|group|lobby|conversation|prefix){Suffix}")]
+    [GeneratedRegex($"{Prefix}(channel|chan|room|chatroom|chat|group|lobby|conversation|prefix){Suffix}")]
     private static partial Regex Topic();
 
     [GeneratedRegex($"{Prefix}(key|presencekey|user|member|player|uid|sub|id|name){Suffix}")]

@@ -30,6 +30,8 @@ public sealed class IgnoredInputTests(SharedHost host)
     [InlineData(Ban + "&topic[]=TOPIC", "topic[]", "topic")]
     [InlineData(Ban + "&topic%5B0%5D=TOPIC", "topic[0]", "topic")]
     [InlineData(Ban + "&filter[topic]=TOPIC", "filter[topic]", "topic")]
+    [InlineData(Ban + "&topicFilter=TOPIC", "topicFilter", "topic")]
+    [InlineData(Ban + "&target_topic=TOPIC", "target_topic", "topic")]
     [InlineData(Ban + "&amp;topic=TOPIC", "amp;topic", "topic")]
     [InlineData(Ban + "&topic=TOPIC&TOPic=other", "topic", "topic")]
     [InlineData(Ban + "&key=bob", "key", "key")]
@@ -160,6 +162,16 @@ public sealed class IgnoredInputTests(SharedHost host)
         await AssertAcceptedAsync("POST /api/topics/TOPIC/messages?" + query, Fields);
 
         Assert.Equal([Fields, Fields], _node.Tracker.GetByKey(_key).Select(presence => $"{presence.Meta}"));
+    }
+
+    [Fact]
+    public async Task A_parameter_that_a_track_ignores_is_also_ignored_by_the_end_of_that_lease()
+    {
+        await AssertAcceptedAsync(Track + "&device=phone", null);
+
+        await AssertAcceptedAsync("DELETE /api/topics/TOPIC-new/presences/KEY?device=phone", null);
+
+        Assert.Empty(_node.Tracker.GetByKey(_key));
     }
 
     [Theory]
