@@ -178,11 +178,14 @@ public sealed partial class Tracker
         // A large request is split into several messages. The kick by user id must be in the first, before the client can reconnect.
         var live = Directory.LiveNodeEffects.Select(up => up.Node.Node).Append(Self);
         var connections = user is null ? [] : live.Select(node => UserConnections.ToDisconnect(node, user));
-        return _leases.RemoveWhenCaughtUpAsync(
-            topic,
-            () => RemoveAsync(connections.Concat(find()), reason, disconnect, cancellationToken),
-            cancellationToken
-        );
+        if (cancellationToken.IsCancellationRequested)
+            return Task.FromCanceled<HoldersResult>(cancellationToken);
+
+        // The token ends only the caller's wait. Otherwise a slow peer and a short timeout would leave even the listed presences.
+        return _leases.RemoveWhenCaughtUpAsync(topic, find, Remove).WaitAsync(cancellationToken);
+
+        Task<HoldersResult> Remove(IEnumerable<Presence> found) =>
+            RemoveAsync(connections.Concat(found), reason, disconnect, CancellationToken.None);
     }
 
     private static void CheckReason(string reason)

@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Node;
 
 namespace PresenceTracker.Protocol.Leases;
 
-/// <summary>Runs a caller's <see cref="WriteStep.CatchUp"/>. <see cref="LeasesPart"/> sends this object to each shard of the step.</summary>
+/// <summary>Runs a caller's <see cref="WriteStep.CatchUp"/>. <see cref="LeasesPart"/> sends it to each shard of the step.</summary>
 /// <param name="completed">Called once, when all those shards have completed it.</param>
 internal sealed class CatchUpRequest(WriteStep.CatchUp step, Action completed)
 {

@@ -12,7 +12,7 @@ namespace PresenceTracker.Protocol.Leases;
 /// </summary>
 /// <remarks>
 /// <para>This is the read index of Raft (Ongaro, 2014, section 6.4). Deviation: every peer is asked, because each one writes. The question
-/// is an empty <see cref="HandoverMessage.Offer"/>. One is in flight per peer, and its answer serves all requests that came before it.</para>
+/// is an empty <see cref="HandoverMessage.Offer"/>. One is in flight per peer, and its answer serves all earlier requests.</para>
 /// <para>It runs inside <see cref="ShardPart"/>, and outlives a crash of the shard.</para>
 /// </remarks>
 /// <param name="firstToken">Must differ between runs of the process, and from the tokens of a handover.</param>

@@ -115,6 +115,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 _catchUp?.Receive(message, Core!, context);
                 break;
             case CatchUpRequest request:
+                _currentMessage = null; // The catch-up keeps the request across a crash.
                 _catchUp ??= new PeerCatchUp(identity.Shard, request.Step.Directory, request.WaitMax, ~identity.Node.Incarnation.ProcessId);
                 _catchUp.Receive(message, Core!, context);
                 break;
@@ -197,7 +198,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
             case ShardRequest request:
                 request.Fail(fault, context);
                 break;
-            case LeaseHandoverRequested when fault is RequestFault.Crashed(var shard, _):
+            case LeaseHandoverRequested or CatchUpRequest when fault is RequestFault.Crashed(var shard, _):
                 context.Tell(Part.Shard0 + shard, message);
                 break;
             case LeaseHandoverRequested requested:

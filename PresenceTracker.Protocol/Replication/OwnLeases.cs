@@ -17,8 +17,8 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
     // Two offers of one renewal can differ by a message's delay. A caller's next renewal follows an unrelayed write by at least 0.5 s.
     private static readonly TimeSpan OfferClockError = TimeSpan.FromMilliseconds(250);
 
-    // The call that ends a lease catches up with the peers for up to 1 s, and then ends what it finds. If a resent end came first, that call
-    // would report that there was no lease.
+    // The call that ends a lease catches up with the peers for up to 1 s, and then ends what it finds. If a resent end came first, that
+    // call would report that there was no lease.
     private static readonly TimeSpan EndCallTime = TimeSpan.FromSeconds(1.5);
 
     private readonly LookupTable<PresenceId, (MonotonicTime At, TimeSpan Duration)> _renewals = new();

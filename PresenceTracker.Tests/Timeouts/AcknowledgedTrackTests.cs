@@ -69,6 +69,21 @@ public sealed class AcknowledgedTrackTests : VirtualNodesTest
         Assert.Equal([(1, true), (0, false), (0, true)], [await first, await second, await ResultAsync(EndAsync(end, other))]);
     }
 
+    [Theory]
+    [MemberData(nameof(Ends))]
+    public async Task An_end_returns_within_3_seconds_if_the_holder_is_silent(string end)
+    {
+        var (holder, other, _) = await StartAsync();
+        await holder.TrackAsync(Room, "ann", LongLease);
+        await Time.AdvanceAsync(Seconds(2));
+        InMemoryTransport.Of(holder).LosesFrames = true;
+
+        var ended = EndAsync(end, other);
+
+        Assert.InRange(await Time.UntilAsync(() => ended.IsCompleted), Seconds(0.9), Seconds(3.1));
+        Assert.False((await ended).IsComplete);
+    }
+
     [Fact]
     public async Task A_peer_that_leaves_does_not_delay_an_end()
     {
@@ -113,6 +128,38 @@ public sealed class AcknowledgedTrackTests : VirtualNodesTest
         await Time.AdvanceAsync(Seconds(5));
 
         Assert.True(node.IsOnline("ann") && other.IsOnline("ann"));
+    }
+
+    [Theory]
+    [InlineData("key")]
+    [InlineData("everywhere")]
+    [InlineData("kick")]
+    public async Task A_presence_that_is_tracked_after_an_unawaited_removal_of_its_key_stays(string end)
+    {
+        var (node, _, silent) = await StartAsync();
+        await node.TrackAsync(Room, "ann", Owner.Connection("old"));
+        InMemoryTransport.Of(silent).LosesFrames = true;
+
+        await Time.RunAsync(Task.WhenAll(EndAsync(end, node), node.TrackAsync(Room, "ann", Owner.Connection("new"))));
+
+        Assert.Equal(Owner.Connection("new").Id, Assert.Single(node.GetByKey("ann")).Owner);
+    }
+
+    [Fact]
+    public async Task A_removal_goes_on_if_its_caller_stops_waiting()
+    {
+        var (node, _, silent) = await StartAsync();
+        await node.TrackAsync(Room, "ann", LongLease);
+        InMemoryTransport.Of(silent).LosesFrames = true;
+        using var caller = new CancellationTokenSource();
+
+        var removed = node.UntrackKeyAsync(Room, "ann", cancellationToken: caller.Token);
+        await Time.AdvanceAsync(Seconds(0.5));
+        await caller.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => removed);
+        await Time.AdvanceAsync(Seconds(1));
+        Assert.False(node.IsOnline("ann"));
     }
 
     /// <returns>How many presences have ended, and whether all nodes have responded.</returns>

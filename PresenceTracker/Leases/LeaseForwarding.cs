@@ -47,15 +47,19 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
     /// <param name="topic">Null if the removal concerns all topics.</param>
     public async Task<HoldersResult> RemoveWhenCaughtUpAsync(
         string? topic,
-        Func<Task<HoldersResult>> remove,
-        CancellationToken cancellationToken
+        Func<IEnumerable<Presence>> find,
+        Func<IEnumerable<Presence>, Task<HoldersResult>> remove
     )
     {
         if (_steps.CatchUp(topic is null ? null : [topic]) is not { } catchUp)
-            return await remove().ConfigureAwait(false);
+            return await remove(find()).ConfigureAwait(false);
 
-        await CatchUpAsync(catchUp, cancellationToken).ConfigureAwait(false);
-        var result = await remove().ConfigureAwait(false);
+        // What this node tracks during the wait follows the call, and stays. A lease with a higher term comes from another node.
+        var earlier = find().Select(presence => presence.Id).ToHashSet();
+        await CatchUpAsync(catchUp, CancellationToken.None).ConfigureAwait(false);
+        var self = runtime.Directory.Self.Address;
+        var found = find().Where(presence => presence.Node.Address != self || presence.Term > 1 || earlier.Contains(presence.Id));
+        var result = await remove(found).ConfigureAwait(false);
 
         // A peer that has not responded may hold what the caller meant to end.
         return result.Count > 0
