@@ -298,8 +298,8 @@ public sealed class PresenceHubOptions
     /// </summary>
     /// <param name="selector">
     /// Returns the value, or null or blank text to remove the field. It is called on any thread, for each join, update and new token of an
-    /// authenticated user. If it throws, that operation fails. A value that needs over three quarters of the meta's size limit is left out,
-    /// with a warning, and so is an avatar for which the meta has no room.
+    /// authenticated user. If it throws, that operation fails. A name that exceeds the meta's size limit is left out, with a warning, and
+    /// so is an avatar for which the meta has no room.
     /// </param>
     public PresenceHubOptions UseUserName(Func<ClaimsPrincipal, string?> selector)
     {
