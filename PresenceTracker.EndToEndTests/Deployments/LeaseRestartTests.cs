@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using PresenceTracker.Tests.Docs;
 using PresenceTracker.Tests.Host;
 

@@ -1,5 +1,3 @@
-using System.Text.Json.Nodes;
-
 namespace PresenceTracker.EndToEndTests.Support.Hosts;
 
 /// <summary>A backend behind a round-robin proxy, which removes each user as soon as it has tracked them.</summary>
