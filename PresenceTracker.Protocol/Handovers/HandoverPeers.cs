@@ -32,6 +32,8 @@ internal sealed class HandoverPeers(Func<IEnumerable<(NodeRecord Record, MemberS
 
     public bool IsLive(NodeId node) => nodes().Any(known => known.State != MemberState.Down && known.Record.Node == node);
 
+    public bool HandsLeasesOver(NodeId node) => nodes().Any(known => known.Record.HandsLeasesOver && known.Record.Node == node);
+
     public void MarkStopping(NodeId node) => _stopping.Add(node);
 }
 

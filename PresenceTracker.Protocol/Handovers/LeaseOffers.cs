@@ -28,7 +28,7 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
 
     // The leases that no receiver has accepted. The value is true while one is in the queue, and false while it is in flight.
     private readonly LookupTable<PresenceId, bool> _pending = new();
-    private readonly List<NodeId> _silent = [];
+    private readonly SortedDictionary<NodeId, int> _missedAnswers = [];
     private (NodeId Node, TimeSpan ClockLead)? _receiver;
     private (NodeId To, MonotonicTime At, List<PresenceId> Ids)? _inFlight;
     private ulong _token = firstToken;
@@ -110,8 +110,7 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
             if (now - sentAt < AnswerWait && peers.IsLive(silent))
                 return;
 
-            _silent.Remove(silent);
-            _silent.Add(silent);
+            _missedAnswers[silent] = _missedAnswers.GetValueOrDefault(silent) + 1;
             ChangeReceiver();
         }
 
@@ -123,7 +122,7 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
             if (TakeBatch(core, mustWait, receiver, lead) is ({ Count: > 0 } ids, var leases))
                 Send(receiver, now + lead + AnswerWait, ids, leases);
         }
-        else if (peers.Receivers.MinBy(_silent.IndexOf) is { } next)
+        else if (peers.Receivers.MinBy(PenaltyOf) is { } next)
         {
             _receiver = null;
             Send(next, until: default, [], []);
@@ -143,6 +142,9 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
             HandoverPeers.Send(to, new HandoverMessage.Offer(_token, core.Self.Shard, until, leases), context);
         }
     }
+
+    // A busy server gets a second attempt before the leases go to a node that may be a short job.
+    private int PenaltyOf(NodeId receiver) => _missedAnswers.GetValueOrDefault(receiver) + (peers.HandsLeasesOver(receiver) ? 0 : 1);
 
     private void Enqueue(Queue<PresenceId> queue, PresenceId id)
     {

@@ -39,6 +39,7 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
     /// <param name="results">Receives the results in the order of the presences; null where the holder has not answered.</param>
     public IEnumerable<WriteStep> CallHolders(HolderCall holderCall, IReadOnlyList<Presence> presences, TrackResult?[] results)
     {
+        presences = [.. presences.Select(AtCurrentHolder)];
         var callsToHolders = presences.Select((presence, index) => (index, presence.Node, LeaseCall.End(presence.Id)));
         if (WriteStep.AtHolders.Of(callsToHolders, holderCall) is not { } atHolders)
             yield break;
@@ -147,6 +148,10 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
             Merge(remote, results);
         }
     }
+
+    /// <summary>A lease moves without an event, so a subscriber's copy can name a node that has handed it over since.</summary>
+    private Presence AtCurrentHolder(Presence presence) =>
+        presence.Term == 0 ? presence : listed(presence.Id).FirstOrDefault(presence.HasSameRef) ?? presence;
 
     /// <summary>Keeps an invisible lease invisible if this node takes it over, unless the caller requests a visibility.</summary>
     private WriteOperation KeepInvisible(WriteOperation operation)

@@ -1,7 +1,9 @@
 namespace PresenceTracker.Protocol.Presences;
 
 /// <summary>A batch of changes to one topic. To keep a snapshot of the topic up to date, apply each diff to it in order.</summary>
-/// <param name="Before">The topic before the changes; equal to <see cref="After"/> of the previous diff.</param>
+/// <param name="Before">
+/// The topic before the changes; equal to <see cref="After"/> of the previous diff, except for the node of a lease that was handed over.
+/// </param>
 /// <param name="After">The topic after the changes.</param>
 /// <param name="Events">The changes, in order. Empty only if nothing visible changed.</param>
 public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray<PresenceEvent> Events)

@@ -110,10 +110,12 @@ public sealed class LeaseHandoverTests : VirtualHostsTest
         // This starts a flush window, so the receiver responds to the offer before it replicates the lease.
         await Time.RunAsync(receiver.TrackAsync(Room, "cat", LongLease));
         var left = stopping.LeaveAsync();
-        await Time.UntilAsync(() => HoldersOn(receiver).Contains(receiver.Self));
+        await Time.AdvanceAsync(Seconds(0.1));
         InMemoryTransport.Of(receiver).LosesFrames = true;
         Assert.Equal([stopping.Self], HoldersOn(peer));
 
+        // The node waits 3 s for an accepted lease to replicate, and only 1 s for an unanswered offer.
+        Assert.InRange(await Time.UntilAsync(() => HoldersOn(peer).Contains(peer.Self)), Seconds(2.9), Seconds(8));
         await Time.RunAsync(left);
         await Time.AdvanceAsync(Seconds(1));
         Assert.Equal([peer.Self], HoldersOn(peer));

@@ -45,6 +45,41 @@ public sealed class LeaseMoveTests : VirtualHostsTest
         Assert.Equal([(PresenceEventKind.Joined, KeyChange.None), (PresenceEventKind.Left, KeyChange.Went)], handler.Events);
     }
 
+    [Fact]
+    public async Task A_handler_of_the_receiving_node_gets_a_leave_for_each_join_if_the_offer_overtakes_the_lease()
+    {
+        var holder = (await StartClusterAsync($"{On}{RareProbes}presence.flush-window = 1s\n", count: 1))[0].Tracker;
+        var silent = await StartPeerAsync(holder, RareProbes);
+        var host = await StartHostAsync(holder, services => services.AddPresenceHandler<RecordingHandler>());
+        var handler = (RecordingHandler)host.Host.Services.GetRequiredService<IPresenceHandler>();
+
+        // The holder keeps its copy while it waits for this node, so that copy reaches the receiver after the offer.
+        InMemoryTransport.Of(silent).LosesFrames = true;
+        await holder.TrackAsync(Room, "opens-the-window", Owner.Connection("c0"));
+        await holder.TrackAsync(Room, "bot", Owner.Lease(Seconds(20)));
+
+        await Time.RunAsync(holder.LeaveAsync());
+        await Time.UntilAsync(() => handler.Events.Any(seen => seen.Item2 == KeyChange.Went));
+
+        Assert.All(handler.Events.Select(seen => seen.Item1).Chunk(2), pair =>
+            Assert.Equal([PresenceEventKind.Joined, PresenceEventKind.Left], pair)
+        );
+    }
+
+    [Fact]
+    public async Task A_presence_that_was_read_before_its_move_is_removed_with_the_reason()
+    {
+        var (reader, holder, _) = await StartAsync();
+        var (tracked, diffs) = (reader.GetByKey("bot"), await RecordAsync(reader));
+        await Time.RunAsync(holder.LeaveAsync());
+        await Time.AdvanceAsync(Seconds(5));
+
+        await Time.RunAsync(reader.RemoveAsync(tracked, "spam"));
+        await Time.UntilAsync(() => !diffs.IsEmpty);
+
+        Assert.Equal([(LeaveReason.Removed, "spam")], diffs.SelectMany(diff => diff.Events).Select(left => (left.Reason, left.ReasonText)));
+    }
+
     [Theory]
     [InlineData("untrack")]
     [InlineData("kick")]
@@ -109,6 +144,25 @@ public sealed class LeaseMoveTests : VirtualHostsTest
     }
 
     [Fact]
+    public async Task A_peer_with_the_option_gets_the_leases_although_it_misses_one_offer()
+    {
+        var nodes = await StartClusterAsync(On + RareProbes, count: 2);
+        var (holder, server) = (nodes[0].Tracker, nodes[1].Tracker);
+        var job = await StartPeerAsync(server, RareProbes);
+        await Time.RunAsync(holder.TrackAsync(Room, "bot", LongLease));
+        await Time.AdvanceAsync(Seconds(1));
+        InMemoryTransport.Of(server).LosesFrames = true;
+
+        var left = holder.LeaveAsync();
+        await Time.AdvanceAsync(Seconds(0.5));
+        InMemoryTransport.Of(server).LosesFrames = false;
+        await Time.RunAsync(left);
+        await Time.AdvanceAsync(Seconds(1));
+
+        Assert.Equal(server.Self, Assert.Single(job.GetByKey("bot")).Node);
+    }
+
+    [Fact]
     public async Task A_node_without_the_option_passes_on_the_leases_that_it_inherited_and_no_others()
     {
         var holder = (await StartClusterAsync(On, count: 1))[0].Tracker;
@@ -144,8 +198,28 @@ public sealed class LeaseMoveTests : VirtualHostsTest
         await Time.AdvanceAsync(Seconds(1));
 
         var warnings = log.Entries.Select(entry => entry.Text).Where(text => text.Contains("hand over", StringComparison.Ordinal)).ToList();
-        Assert.Equal((survives, survives ? 0 : 1), (peer.IsOnline("bot"), warnings.Count));
+        Assert.Equal((survives, survives ? 0 : 1), (peer.GetByKey("bot").Any(lease => lease.Node == peer.Self), warnings.Count));
         Assert.All(warnings, text => Assert.Matches("up to 1 leases.*lease-handover-timeout", text));
+    }
+
+    [Fact]
+    public async Task The_handovers_at_the_withdrawal_and_at_the_leave_share_one_timeout()
+    {
+        var peer = (await StartClusterAsync(RareProbes, count: 1))[0].Tracker;
+        var host = await StartHostAsync(peer, services =>
+            services.Configure<PresenceTrackerOptions>(options =>
+                options.Hocon += $"{On}{RareProbes}presence.lease-handover-timeout = 4s\n"
+            )
+        );
+        await Time.RunAsync(host.Tracker.TrackAsync(Room, "bot", LongLease));
+        InMemoryTransport.Of(peer).LosesFrames = true;
+        host.BeginStop();
+        await Time.AdvanceAsync(Seconds(6));
+
+        var stopped = host.StopAsync();
+
+        // The node still waits 3 s for the silent peer's acknowledgments.
+        Assert.InRange(await Time.UntilAsync(() => stopped.IsCompleted), TimeSpan.Zero, Seconds(4.6));
     }
 
     [Fact]

@@ -43,7 +43,7 @@ internal sealed class NewsPublisher(Tracker tracker) : UntypedActor
         {
             if (IsPublisher())
             {
-                foreach (var topic in diff.Topics)
+                foreach (var topic in diff.Topics.Where(topic => !topic.Events.IsEmpty))
                 {
                     Publish(topic);
                 }

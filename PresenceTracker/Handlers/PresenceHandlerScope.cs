@@ -11,6 +11,7 @@ public enum PresenceHandlerScope
     /// <summary>
     /// Only the handler on the node that holds the presence receives its events. When that node stops or crashes, no handler receives
     /// the leaves of its presences. Use <see cref="EveryNode"/> or <see cref="OneNode"/> for cleanup that must survive a crash.
+    /// A lease that is handed over leaves one node and joins another, without a <see cref="KeyChange"/>.
     /// </summary>
     OwnNode,
 

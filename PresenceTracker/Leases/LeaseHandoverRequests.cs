@@ -11,31 +11,42 @@ internal sealed class LeaseHandoverRequests(NodeRuntime runtime)
     // The shards keep their own deadline. This margin covers a shard that does not respond.
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
 
+    // Enough for the leases that were tracked after the withdrawal, even if its handover has used up the timeout.
+    private static readonly TimeSpan TimeLimitMin = TimeSpan.FromSeconds(0.5);
+
+    private long _spentTicks;
+
     /// <summary>Never fails. Without the option, the node passes on only the leases that other nodes have handed over to it.</summary>
     public async Task RunAsync()
     {
         if (!runtime.Shards.IsCompletedSuccessfully)
             return;
 
+        // The handovers at the withdrawal and at the leave share one timeout.
+        var startedAt = runtime.SystemClock.GetTimestamp();
+        var limit = new TimeSpan(
+            Math.Max(runtime.Settings.LeaseHandoverTimeout.Ticks - Volatile.Read(ref _spentTicks), TimeLimitMin.Ticks)
+        );
+
         // The shards reject offers from now on, so the flag covers every lease that they have accepted.
-        var shards = Enumerable.Range(0, runtime.Settings.ShardCount).Select(AskAsync).ToList();
+        var shards = Enumerable.Range(0, runtime.Settings.ShardCount).Select(shard => AskAsync(shard, limit)).ToList();
         if (!runtime.Settings.LeaseHandover && !runtime.WasOfferedLeases)
             return;
 
-        var timeout = runtime.Settings.LeaseHandoverTimeout + Margin;
         Task ended = Task.WhenAny(Task.WhenAll(shards), runtime.Lifecycle.Terminated);
-        await ended.WaitAsync(timeout, runtime.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ended.WaitAsync(limit + Margin, runtime.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Interlocked.Add(ref _spentTicks, runtime.SystemClock.GetElapsedTime(startedAt).Ticks);
 
         if (shards.Where(shard => shard.IsCompleted).Sum(shard => shard.Result) is > 0 and var remaining)
             runtime.Events.Log.LeaseHandoverFailed(remaining);
     }
 
-    private Task<int> AskAsync(int shard)
+    private Task<int> AskAsync(int shard, TimeSpan limit)
     {
         var remaining = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
         var request = new LeaseHandoverRequested(() => runtime.Directory.Nodes, count => remaining.TrySetResult(count))
         {
-            TimeLimit = runtime.Settings.LeaseHandoverTimeout,
+            TimeLimit = limit,
             IsOnlyInherited = !runtime.Settings.LeaseHandover,
         };
         runtime.TellUnlessTerminated(Part.Shard0 + shard, request);

@@ -10,12 +10,22 @@ internal readonly record struct HandlerEvent(PresenceEvent Change, KeyChange Key
     public static IEnumerable<HandlerEvent> Of(TopicDiff diff, DateTimeOffset at) =>
         IsInternal(diff.Topic) ? [] : KeyEvent.Of(diff, at: 0).Select(seen => Of(seen, at));
 
-    /// <summary>Returns the events of one node's presences. A lease that has moved there joins, because it is new to that node.</summary>
-    public static IEnumerable<HandlerEvent> OfNode(TopicDiff diff, DateTimeOffset at, string address) =>
-        diff
-            .Moves.Select(move => new HandlerEvent(PresenceEvent.Joined(move.To) with { At = at }, KeyChange.None))
+    /// <summary>Returns the events of one node's presences. A lease that moves there joins, and one that moves away leaves.</summary>
+    public static IEnumerable<HandlerEvent> OfNode(TopicDiff diff, DateTimeOffset at, string address)
+    {
+        // A lease can move back and forth within one diff. Any other event of it follows its arrival, and precedes its departure.
+        var moves = diff
+            .Moves.GroupBy(move => move.To.Ref, (_, steps) => LeaseMove.Of(steps.First().From, steps.Last().To))
+            .OfType<LeaseMove>()
+            .ToList();
+        return moves
+            .Select(move => WithoutKeyChange(PresenceEvent.Joined(move.To)))
             .Concat(Of(diff, at))
+            .Concat(moves.Select(move => WithoutKeyChange(PresenceEvent.Left(move.From, LeaveReason.Replaced))))
             .Where(next => next.Change.Presence.Node.Address == address);
+
+        HandlerEvent WithoutKeyChange(PresenceEvent change) => new(change with { At = at }, KeyChange.None);
+    }
 
     public static HandlerEvent Of(KeyEvent report) => Of(report, DateTimeOffset.FromUnixTimeMilliseconds(report.At));
 
