@@ -15,17 +15,19 @@ public sealed partial class TidyTests
     private static readonly string[] Files = [.. Repository.SourceFiles()];
     private static readonly ConcurrentDictionary<string, CompilationUnitSyntax> Parsed = new();
 
-    // Their layer or subject decides their folder, but their released namespace is public API or a log category.
+    // Their layer or subject decides their folder, but they keep the namespace in which they were released.
     private static readonly string[] FilesWithReleasedNamespace =
     [
         "PresenceTracker/Actors/DeliveryActor.cs",
         "PresenceTracker/Actors/LastSeenActor.cs",
+        "PresenceTracker/Actors/PeerWait.cs",
         "PresenceTracker/Configuration/NodeTls.cs",
         "PresenceTracker/Subscriptions/KeyChange.cs",
         "PresenceTracker/Wire/PresenceNews.cs",
         "PresenceTracker.SignalR/Configuration/PresenceApiOptions.cs",
         "PresenceTracker.SignalR/Configuration/PresenceHubOptions.cs",
-        "PresenceTracker.SignalR/Http/RuntimeNotice.cs",
+        "PresenceTracker.SignalR/Startup/RuntimeNotice.cs",
+        "PresenceTracker.SignalR/Startup/ScriptCaching.cs",
         "PresenceTracker.SignalR/Errors/PresenceRefusedException.cs",
         "PresenceTracker.SignalR/Hubs/Tokens/HubTokenValidator.cs",
         "PresenceTracker.SignalR/Hubs/UserTracking/UserTrackingFilter{THub}.cs",
@@ -36,6 +38,18 @@ public sealed partial class TidyTests
         "PresenceTracker.Host/Monitoring/StartNotice.cs",
         "PresenceTracker.Host/Webhooks/WebhookSender.cs",
     ];
+
+    // The same for whole folders.
+    private static readonly Dictionary<string, string> ReleasedNamespacesByFolder = new()
+    {
+        ["PresenceTracker/ClusterClient"] = "PresenceTracker.Clients",
+        ["PresenceTracker/Views/Search"] = "PresenceTracker.Views",
+        ["PresenceTracker.SignalR/Http/Bulk"] = "PresenceTracker.SignalR.Http",
+        ["PresenceTracker.SignalR/Http/Endpoints"] = "PresenceTracker.SignalR.Http",
+        ["PresenceTracker.SignalR/Http/Input"] = "PresenceTracker.SignalR.Http",
+        ["PresenceTracker.SignalR/Http/Routing"] = "PresenceTracker.SignalR.Http",
+        ["PresenceTracker.SignalR/Http/Streams"] = "PresenceTracker.SignalR.Http",
+    };
 
     private static IEnumerable<string> InProcessFiles =>
         Files.Where(file => file.StartsWith("PresenceTracker.Tests/", StringComparison.Ordinal));
@@ -66,7 +80,7 @@ public sealed partial class TidyTests
             where file.StartsWith("PresenceTracker", StringComparison.Ordinal) && !FilesWithReleasedNamespace.Contains(file)
             from declaration in Parse(file).Members.OfType<BaseNamespaceDeclarationSyntax>()
             let name = declaration.Name.ToString()
-            where name.StartsWith("PresenceTracker.", StringComparison.Ordinal) && name != file[..file.LastIndexOf('/')].Replace('/', '.')
+            where name.StartsWith("PresenceTracker.", StringComparison.Ordinal) && name != NamespaceOf(file[..file.LastIndexOf('/')])
             select $"{file} is in the namespace {name}"
         );
 
@@ -145,6 +159,8 @@ public sealed partial class TidyTests
         var found = violations.ToList();
         Assert.True(found.Count == 0, string.Join('\n', found));
     }
+
+    private static string NamespaceOf(string folder) => ReleasedNamespacesByFolder.GetValueOrDefault(folder) ?? folder.Replace('/', '.');
 
     private static CompilationUnitSyntax Parse(string file) =>
         Parsed.GetOrAdd(file, _ => CSharpSyntaxTree.ParseText(Repository.Read(file)).GetCompilationUnitRoot());
