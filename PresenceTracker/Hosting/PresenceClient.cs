@@ -47,7 +47,7 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         _system = system;
         _settings = settings;
         _check = new RequestCheck(settings);
-        _unmarkedFields = PresenceTrackerExtension.UnmarkedFieldsOf(system);
+        _unmarkedFields = NodeRuntimeFactory.UnmarkedFieldsOf(system);
         _owner = owner;
         system.Settings.InjectTopLevelFallback(DistributedPubSub.DefaultConfig());
         PresenceSerializer.Of((ExtendedActorSystem)system); // Registers the serializer.

@@ -42,8 +42,9 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
 
     /// <summary>
     /// Starts a node and waits until it has joined the cluster and synchronized its state. If it finds no other node, it is ready after at
-    /// most 10 seconds. With a store, it also waits until it has the bans from the store or from another node. With a
-    /// transport, it waits until it has connected to it.
+    /// most 10 seconds. With <see cref="PresenceTrackerOptions.WaitForPeers"/>, it instead waits for the nodes that it expects, without a
+    /// timeout. With a store, it also waits until it has the bans from the store or from another node. With a transport, it waits until it
+    /// has connected to it.
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait and stops the node.</param>
     /// <inheritdoc cref="Start(PresenceTrackerOptions)"/>
