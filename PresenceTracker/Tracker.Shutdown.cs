@@ -5,7 +5,7 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker;
 
-// The steps of a graceful shutdown. NodeLifecycle defines its phases.
+// The steps of a graceful shutdown. NodeLifecycle defines its phases, and ShutdownTimeouts its time limits.
 public sealed partial class Tracker
 {
     // Added to leave graces during a drain, so that none runs out before the node leaves. No drain takes this long.
@@ -108,6 +108,10 @@ public sealed partial class Tracker
             Background.ReportFailure(nameof(Stopping), failures);
         }
     }
+
+    /// <summary>Ends a running drain early, or skips it if it has not begun. Does not wait for the drain to end.</summary>
+    /// <remarks>Like every call of <see cref="DrainAsync"/>, this makes the endpoints call <see cref="NotifyStopping"/>.</remarks>
+    internal void InterruptDrain() => _ = DrainAsync(new CancellationToken(canceled: true));
 
     /// <summary>Lets no leave grace of this node run out in the next seconds, because clients are waiting to be admitted.</summary>
     internal void HoldForAdmission() => _shards.ReportClientsWaiting();

@@ -7,7 +7,6 @@ internal sealed class ConnectionGate(IServiceProvider services)
 {
     private static readonly TimeSpan RoundMin = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan RoundMax = TimeSpan.FromMilliseconds(400);
-    private static readonly TimeSpan HubCloseTimeout = TimeSpan.FromSeconds(1);
     private static readonly Refusal Busy = new(PresenceErrorCode.Overloaded, "Too many clients are connecting at once. Connect again.");
 
     private readonly HashSet<LiveConnection> _open = [];
@@ -120,7 +119,7 @@ internal sealed class ConnectionGate(IServiceProvider services)
 
         // Real time, because a blocked shutdown cannot advance a fake clock.
 #pragma warning disable RS0030
-        Task.WhenAll(hubs.Select(hub => hub.CloseHubAsync())).Wait(HubCloseTimeout);
+        Task.WhenAll(hubs.Select(hub => hub.CloseHubAsync())).Wait(ShutdownTimeouts.HubClose);
 #pragma warning restore RS0030
         Array.ForEach(hubs, hub => hub.Close());
     }

@@ -22,12 +22,6 @@ internal sealed class DrainService(
     ILogger<Drain> logger
 ) : IHostedLifecycleService
 {
-    // The node needs this long to close its server, hand over its events and deliver its last messages.
-    private static readonly TimeSpan LeaveTime = TimeSpan.FromSeconds(6);
-
-    // `docker stop` kills a process after 10 s, and the application's hosted services stop only after the drain.
-    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(5);
-
     // Not disposed, because it has no timer.
     private readonly CancellationTokenSource _interrupted = new();
     private readonly Lock _lock = new();
@@ -35,7 +29,7 @@ internal sealed class DrainService(
     private Task? _draining;
 
     // The clients of a test server cannot move.
-    private TimeSpan DrainTimeout => options.Value.DrainTimeout ?? (IsTestServer ? TimeSpan.Zero : DefaultTimeout);
+    private TimeSpan DrainTimeout => options.Value.DrainTimeout ?? (IsTestServer ? TimeSpan.Zero : ShutdownTimeouts.DefaultDrain);
 
     // By name, because this package does not depend on it.
     private bool IsTestServer => services.GetService<IServer>()?.GetType().FullName == "Microsoft.AspNetCore.TestHost.TestServer";
@@ -73,8 +67,9 @@ internal sealed class DrainService(
     public Task StoppingAsync(CancellationToken cancellationToken)
     {
         var (wanted, shutdown) = (DrainTimeout, host.Value.ShutdownTimeout);
-        var fits = shutdown == Timeout.InfiniteTimeSpan || wanted < shutdown - LeaveTime;
-        return DrainOnceAsync(fits ? wanted : shutdown - LeaveTime, cancellationToken);
+        var available = shutdown - ShutdownTimeouts.ReservedAfterDrain;
+        var fits = shutdown == Timeout.InfiniteTimeSpan || wanted < available;
+        return DrainOnceAsync(fits ? wanted : available, cancellationToken);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;

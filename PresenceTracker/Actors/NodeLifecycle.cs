@@ -134,7 +134,7 @@ internal sealed class NodeLifecycle
 
     private async Task EnterStoppedAtDeadlineAsync()
     {
-        await Task.Delay(ReadDeadline.Grace, _clock).ConfigureAwait(false);
+        await Task.Delay(ShutdownTimeouts.ReadGrace, _clock).ConfigureAwait(false);
         Fail(_ready, new TrackerStoppedException(TrackerStoppedException.RequestedReason));
         _stopped.TrySetResult(TrackerStoppedException.RequestedReason);
     }

@@ -17,12 +17,6 @@ internal sealed class PresenceTrackerService(
     ILogger<PresenceTrackerService> logger
 ) : IHostedLifecycleService, IDisposable
 {
-    // A long request can delay the web server's shutdown for 30 s. Other nodes must not list this node's users for that long.
-    private static readonly TimeSpan ServerCloseTimeout = TimeSpan.FromSeconds(1);
-
-    // The default shutdown timeout. It applies to a program that never calls the host's StopAsync.
-    private static readonly TimeSpan StopCallTimeout = TimeSpan.FromSeconds(30);
-
     private readonly TaskCompletionSource _stopCalled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _workEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -82,7 +76,7 @@ internal sealed class PresenceTrackerService(
     private async Task LeaveUnlessStopIsCalledAsync()
     {
         await _stopCalled
-            .Task.WaitAsync(StopCallTimeout, _node!.Tracker.SystemClock)
+            .Task.WaitAsync(ShutdownTimeouts.HostStopCall, _node!.Tracker.SystemClock)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!_stopCalled.Task.IsCompleted)
             _workEnded.TrySetResult();
@@ -94,15 +88,15 @@ internal sealed class PresenceTrackerService(
         // has terminated, so stop it here. Use another thread, because StopApplication closes connections synchronously.
         if (!lifetime.ApplicationStopping.IsCancellationRequested)
         {
-            // The cancelled token skips the drain, which moves clients to other nodes. Akka.NET's shutdown would time out during it.
-            _ = _node!.Tracker.DrainAsync(new CancellationToken(canceled: true));
+            // Skip the drain, which moves clients to other nodes. Akka.NET's shutdown would time out during it.
+            _node!.Tracker.InterruptDrain();
             _ = Task.Run(lifetime.StopApplication);
         }
 
         return Task.WhenAny(
             _workEnded.Task,
             _node!.Tracker.Lifecycle.Terminated,
-            Task.Delay(ServerCloseTimeout, _node.Tracker.SystemClock)
+            Task.Delay(ShutdownTimeouts.ServerClose, _node.Tracker.SystemClock)
         );
     }
 

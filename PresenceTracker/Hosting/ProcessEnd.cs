@@ -15,9 +15,6 @@ namespace PresenceTracker.Hosting;
 /// </remarks>
 internal static class ProcessEnd
 {
-    // Time for the program's own cleanup, within the 10 s that docker stop allows.
-    private static readonly TimeSpan ExitDelay = TimeSpan.FromSeconds(5);
-
     // Completes when the node has left; null until a signal arrives.
     private static volatile Task? _terminated;
 
@@ -28,7 +25,7 @@ internal static class ProcessEnd
             if (_terminated is { } terminated && (unhandled.ExceptionObject as Exception)?.GetBaseException() is TrackerStoppedException)
             {
 #pragma warning disable RS0030 // Blocks a process that is about to crash.
-                terminated.Wait(ExitDelay);
+                terminated.Wait(ShutdownTimeouts.CleanupBeforeExit);
 #pragma warning restore RS0030
                 Environment.Exit(Environment.ExitCode);
             }
@@ -61,7 +58,7 @@ internal static class ProcessEnd
     private static async Task ExitAsync(ActorSystem system)
     {
         await system.WhenTerminated.ConfigureAwait(false);
-        await Task.Delay(ExitDelay, ClockSetup.SystemClockOf(system)).ConfigureAwait(false);
+        await Task.Delay(ShutdownTimeouts.CleanupBeforeExit, ClockSetup.SystemClockOf(system)).ConfigureAwait(false);
         Environment.Exit(Environment.ExitCode);
     }
 }

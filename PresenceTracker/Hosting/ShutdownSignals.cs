@@ -13,8 +13,6 @@ internal sealed partial class ShutdownSignals : IDisposable
 {
     private const string AkkaHook = "akka.coordinated-shutdown.run-by-clr-shutdown-hook";
 
-    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(5);
-
     private readonly Tracker _tracker;
     private readonly PosixSignalRegistration[] _registrations;
     private bool _hasLogged;
@@ -38,9 +36,9 @@ internal sealed partial class ShutdownSignals : IDisposable
             if (!isRepeated)
                 LogSignal(logger, node.Tracker.Self.Address, context.Signal);
 
-            // A second Ctrl+C cuts the drain short, through the canceled token. A second SIGTERM does not, because supervisors repeat it.
+            // A second Ctrl+C cuts the drain short. A second SIGTERM does not, because supervisors repeat it.
             if (isRepeated && context.Signal == PosixSignal.SIGINT)
-                _ = node.Tracker.DrainAsync(new CancellationToken(canceled: true));
+                node.Tracker.InterruptDrain();
             if (stopsOnSignal)
             {
                 context.Cancel = true;
@@ -60,7 +58,7 @@ internal sealed partial class ShutdownSignals : IDisposable
 
     // Environment.Exit does not stop the host, and peers would take the exit for a crash.
 #pragma warning disable RS0030 // Real time, because a blocked exit cannot advance a fake clock.
-    private void OnProcessExit(object? sender, EventArgs e) => _tracker.LeaveAsync().Wait(ExitTimeout);
+    private void OnProcessExit(object? sender, EventArgs e) => _tracker.LeaveAsync().Wait(ShutdownTimeouts.LeaveOnExit);
 #pragma warning restore RS0030
 
     [LoggerMessage(3295, LogLevel.Information, "Node {Address} received {Signal}, the signal to shut down")]

@@ -21,7 +21,6 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
 
     // How long startup, or a flush, waits for the store.
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(3);
 
     private readonly LastSeenStorage _lastSeen = new(store, node, times);
     private readonly FlushRequests _banFlushes = new();
@@ -63,7 +62,9 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
     {
         _isStopping = true;
         RequestRound();
-        await _loopEnded.Task.WaitAsync(StopTimeout, node.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _loopEnded
+            .Task.WaitAsync(ShutdownTimeouts.StoreClose, node.SystemClock)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!_loopEnded.Task.IsCompleted || health.IsFailing)
             health.StoppedUnsaved(PendingCount);
     }

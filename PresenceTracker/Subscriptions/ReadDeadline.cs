@@ -12,9 +12,6 @@ namespace PresenceTracker.Subscriptions;
 /// </remarks>
 internal sealed class ReadDeadline(TimeProvider clock)
 {
-    /// <summary>How long a reader can continue, so that one that only waits for a reply finishes.</summary>
-    public static readonly TimeSpan Grace = TimeSpan.FromSeconds(3);
-
     // The expiries of the subscriptions whose latest enumeration ended normally.
     private readonly ConditionalWeakTable<Exception, object?> _suppressed = [];
     private readonly CancellationTokenSource _started = new();
@@ -22,7 +19,9 @@ internal sealed class ReadDeadline(TimeProvider clock)
     /// <summary>Starts the grace of each running enumeration, because the node has withdrawn.</summary>
     public void Start() => _started.Cancel();
 
-    /// <summary>Passes the items on, until <see cref="Grace"/> after the withdrawal, or after a later start of the enumeration.</summary>
+    /// <summary>
+    /// Passes the items on, until <see cref="ShutdownTimeouts.ReadGrace"/> after the withdrawal, or after a later start of the enumeration.
+    /// </summary>
     /// <param name="fail">Makes every enumeration of the subscription throw the exception, after the queued items.</param>
     /// <remarks>A grace that has begun runs on, because a stream may start a new enumeration after each heartbeat.</remarks>
     public async IAsyncEnumerable<T> Apply<T>(
@@ -60,7 +59,7 @@ internal sealed class ReadDeadline(TimeProvider clock)
 
         async Task FailAfterGraceAsync()
         {
-            await Task.Delay(Grace, clock, CancellationToken.None).ConfigureAwait(false);
+            await Task.Delay(ShutdownTimeouts.ReadGrace, clock, CancellationToken.None).ConfigureAwait(false);
             fail(expiry = new TrackerStoppedException(TrackerStoppedException.RequestedReason));
         }
     }

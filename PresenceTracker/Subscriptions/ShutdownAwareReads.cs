@@ -9,9 +9,6 @@ namespace PresenceTracker.Subscriptions;
 /// </summary>
 internal static class ShutdownAwareReads
 {
-    // The delay is bounded, because the host may be waiting for a request that is itself reading here.
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(2);
-
     /// <inheritdoc cref="ChannelReader{T}.WaitToReadAsync"/>
     public static ValueTask<bool> WaitForMoreAsync<T>(this ChannelReader<T> items, CancellationToken cancellationToken)
     {
@@ -29,7 +26,7 @@ internal static class ShutdownAwareReads
         catch (TrackerStoppedException stopped) when (stopped.HostClock is not null)
         {
             // HostClock is set only if the tracker stopped because the host is shutting down.
-            await Task.Delay(WaitTimeout, stopped.HostClock, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(ShutdownTimeouts.ReaderCancellation, stopped.HostClock, cancellationToken).ConfigureAwait(false);
             throw;
         }
     }
