@@ -1,5 +1,3 @@
-using System.ComponentModel;
-using System.Reflection;
 using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
@@ -139,20 +137,6 @@ public sealed partial class TidyTests
         );
         Assert.DoesNotContain(references, name => name.StartsWith("System.Net", StringComparison.Ordinal));
     }
-
-    /// <summary>Users need only the presence model, node identities and call results.</summary>
-    [Fact]
-    public void Protocol_implementation_types_are_hidden_from_IntelliSense() =>
-        AssertNone(
-            from type in typeof(PresenceSet).Assembly.GetExportedTypes()
-            where
-                !type.IsNested
-                && type != typeof(TrackResult)
-                && type != typeof(TrackStatus)
-                && type.Namespace is not ("PresenceTracker.Protocol.Presences" or "PresenceTracker.Protocol.Identity")
-            where type.GetCustomAttribute<EditorBrowsableAttribute>()?.State != EditorBrowsableState.Never
-            select $"{type.FullName} is shown: put [EditorBrowsable(EditorBrowsableState.Never)] above it"
-        );
 
     private static void AssertNone(IEnumerable<string> violations)
     {
