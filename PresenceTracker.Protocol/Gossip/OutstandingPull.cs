@@ -26,7 +26,20 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
     public MonotonicTime LastProgress { get; private set; } = now;
 
     /// <summary>Whether the response has anything that this node lacked when it asked. The last part reaches furthest.</summary>
-    public bool IsUseful => _lastPart is { } part && from.Context < part.AsOf && (part.IsDelta || from.SnapshotReceivedTo < part.To);
+    public bool IsUseful
+    {
+        get
+        {
+            if (_lastPart is not { } part)
+            {
+                return false;
+            }
+
+            var isNewerThanContext = part.AsOf > from.Context;
+            var extendsSnapshot = part.To > from.SnapshotReceivedTo;
+            return isNewerThanContext && (part.IsDelta || extendsSnapshot);
+        }
+    }
 
     /// <summary>Records that a part of the response was passed to the shard, or that the response has ended.</summary>
     public void OnPart(ReplicaChanges? part, bool isLast, MonotonicTime now)
@@ -45,9 +58,17 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
             return _isAnswered;
         }
 
-        return part.IsDelta
-            ? position.Context >= part.AsOf
-            : position.SnapshotReceivedTo >= part.To || position.Context >= Math.Max(part.To, from.Context + 1);
+        return part.IsDelta ? position.Context >= part.AsOf : IsChunkAppliedAt(part, position);
+    }
+
+    private bool IsChunkAppliedAt(ReplicaChanges chunk, PullPosition position)
+    {
+        var isInPartialSnapshot = position.SnapshotReceivedTo >= chunk.To;
+
+        // A snapshot begins at number 0, so a chunk can end below the context that this node had when it asked. The context then covers the
+        // chunk before it is applied, and proves nothing until it has advanced.
+        var isCoveredByNewContext = position.Context > from.Context && position.Context >= chunk.To;
+        return isInPartialSnapshot || isCoveredByNewContext;
     }
 }
 

@@ -172,7 +172,6 @@ var LastSeenTimes = class {
   #reconciler;
   #notify;
   #retry;
-  // `isConfirmed`: no query is needed. An outdated entry is replaced by a new object, so a reply that was in flight then has no effect.
   #entries = /* @__PURE__ */ new Map();
   constructor(friends, reconciler, notify) {
     this.#friends = friends;
@@ -180,12 +179,8 @@ var LastSeenTimes = class {
     this.#notify = notify;
     this.#retry = new Retry(reconciler);
     this.retries = [this.#retry];
-    friends.addListener("change", (key) => this.#entries.has(key) && this.#entries.set(key, {}));
-    const resetOtherStores = friends.subscription.onState;
-    friends.subscription.onState = () => {
-      resetOtherStores();
-      this.reset();
-    };
+    friends.addListener("change", (key) => this.#entries.has(key) && this.#invalidate(key));
+    friends.subscription.stateListeners.push(() => this.reset());
     reconciler.subscriptions.add(this);
   }
   get(key) {
@@ -199,7 +194,7 @@ var LastSeenTimes = class {
     this.#entries = new Map(keys.map((key) => [key, this.#entries.get(key) ?? {}]));
   }
   reset() {
-    this.#entries.forEach(({ time }, key) => this.#entries.set(key, { time }));
+    this.#entries.forEach(({ time }, key) => this.#invalidate(key, time));
   }
   /** Servers before 0.5 send no event when they hide or reveal an offline key. */
   accessMayHaveChanged() {
@@ -207,27 +202,36 @@ var LastSeenTimes = class {
   }
   nextStep() {
     const keys = this.#missingKeys;
-    const run = async () => {
-      const entries = new Map(this.#entries);
-      const times = await this.#friends.lastSeen(...keys);
-      keys.forEach((key) => Object.assign(entries.get(key), { time: times.get(key), isConfirmed: true }));
-      this.#notify();
-    };
     const isDue = keys.length > 0 && this.#retry.isDue && this.#friends.subscription.hasState;
-    return isDue ? { kind: "change", run, rejected: (error) => this.#retry.revoked(error) } : void 0;
+    return isDue ? { kind: "change", run: () => this.#query(keys), rejected: (error) => this.#retry.revoked(error) } : void 0;
   }
-  /** Also drops the times of keys that the server now rejects, except while disconnected or resubscribing on another node. */
+  /** Also drops the times of keys that the server now rejects. */
   publish() {
     if (this.#missingKeys.length === 0) {
       this.#retry.clear();
     }
-    const hasRejections = this.#reconciler.session && !this.#reconciler.isRestoring && this.#friends.error;
-    const denied = hasRejections ? [...this.#entries.keys()].filter((key) => this.get(key) && !this.#friends.subscription.serves(key)) : [];
-    denied.forEach((key) => this.#entries.set(key, {}));
+    const denied = this.#deniedKeys;
+    denied.forEach((key) => this.#invalidate(key));
     if (denied.length > 0 || this.error !== this.#retry.error) {
       this.error = this.#retry.error;
       this.#notify();
     }
+  }
+  /** Makes the key need a new query, and shows `time` until then. The entry is replaced, so that a query in flight cannot confirm it. */
+  #invalidate(key, time) {
+    this.#entries.set(key, { time });
+  }
+  async #query(keys) {
+    const entriesAtStart = new Map(this.#entries);
+    const times = await this.#friends.lastSeen(...keys);
+    keys.forEach((key) => Object.assign(entriesAtStart.get(key), { time: times.get(key), isConfirmed: true }));
+    this.#notify();
+  }
+  /** The keys that have a time, but that the server no longer lets this client watch. */
+  get #deniedKeys() {
+    const isSettled = this.#reconciler.session && !this.#reconciler.isRestoring;
+    const { error, subscription } = this.#friends;
+    return isSettled && error ? [...this.#entries.keys()].filter((key) => this.get(key) && !subscription.serves(key)) : [];
   }
   /** Omits keys that the server does not let this client watch, because one of them would fail the whole query. */
   get #missingKeys() {

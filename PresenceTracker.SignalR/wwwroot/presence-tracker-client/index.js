@@ -2835,8 +2835,7 @@ var KeySubscription = class {
   status = "idle";
   error;
   /** Called when the server has sent the state of all keys. */
-  onState = () => {
-  };
+  stateListeners = [];
   #reconciler;
   #observer;
   #retry;
@@ -2872,7 +2871,7 @@ var KeySubscription = class {
     on("keys_state", (online) => {
       const state = new Set(online);
       this.#confirmed.hasState = true;
-      this.onState();
+      this.stateListeners.forEach((listener) => listener());
       this.#apply(online, [...this.online].filter((key) => !state.has(key)));
     });
     on("keys_diff", ({ online, offline }) => this.#apply(online, offline));

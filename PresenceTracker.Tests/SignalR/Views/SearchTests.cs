@@ -4,6 +4,10 @@ using PresenceTracker.Views;
 namespace PresenceTracker.Tests.SignalR.Views;
 
 /// <summary>The limits of a search by words. <see cref="RandomViewTests"/> compares its results with a plain filter.</summary>
+/// <remarks>
+/// A page is written as its keys, the number of matches, and the counts by group. For example, "ayla azra of 2+ admin:2" has two keys, two
+/// matches in the group admin, and possibly more (+).
+/// </remarks>
 public sealed class SearchTests : ViewTest
 {
     [Fact]
@@ -13,21 +17,21 @@ public sealed class SearchTests : ViewTest
         var app = await StartSearchableAsync();
         await NameAsync(
             app,
-            [("hidden", "Abe Doe", null), .. Enumerable.Range(100, 100).Select(key => ($"{key}", "Jo Doe", (string?)null))]
+            [("hidden", "Abe Doe", null), .. Enumerable.Range(100, 100).Select(number => ($"user{number}", "Jo Doe", (string?)null))]
         );
         var page = await (await ConnectAsync(app)).OpenAsync("view", JsonNode.Parse("""{"topic":"room:1","limit":1,"search":"do"}""")!);
-        Assert.Equal("100 of 100", page.Describe());
-        Assert.Equal("100 of 100", await GetAsync(app, "search=do"));
+        Assert.Equal("user100 of 100", page.Describe());
+        Assert.Equal("user100 of 100", await GetAsync(app, "search=do"));
 
         await app.Tracker.UntrackKeyAsync(Room, "hidden");
         await NameAsync(app, ("hidden", "Zoe Doe", null));
         await NameAsync(app, ("last", "Zoe Dolan", null));
 
-        await page.UntilAsync("100 of 100+");
+        await page.UntilAsync("user100 of 100+");
         Assert.Equal(2, page.Frames.Count);
-        Assert.Equal("100 of 100+", await GetAsync(app, "search=do"));
-        await app.Tracker.UntrackKeyAsync(Room, "100");
-        await page.UntilAsync("101 of 100");
+        Assert.Equal("user100 of 100+", await GetAsync(app, "search=do"));
+        await app.Tracker.UntrackKeyAsync(Room, "user100");
+        await page.UntilAsync("user101 of 100");
     }
 
     [Fact]
@@ -112,12 +116,12 @@ public sealed class SearchTests : ViewTest
             "view",
             JsonNode.Parse("""{"topic":"room:1","limit":2,"search":"mar lee"}""")!
         );
-        Assert.Equal("0 1 of 100+", page.Describe());
+        Assert.Equal("user0 user1 of 100+", page.Describe());
 
         await NameAsync(app, ("mar", "Mar Lee", null));
-        await page.UntilAsync("mar 0 of 100+");
+        await page.UntilAsync("mar user0 of 100+");
         await app.Tracker.UpdateAsync(Room, "mar", Device, new { name = "Mar Leeds" });
-        await page.UntilAsync("0 1 of 100+");
+        await page.UntilAsync("user0 user1 of 100+");
     }
 
     [Fact]
@@ -129,12 +133,19 @@ public sealed class SearchTests : ViewTest
 
         // The text matches as the name, as a whole word, as a beginning and by its parts. The group then rejects most candidates.
         var query = ViewQuery.ForPage(Room, 0, 1, "name").WithSearch("AnnLee").WithGroupBy("role").WithGroup("admin").Resolve(default);
+        var lookups = query.ToFilter().Search!;
+        var candidates = lookups.Sum(lookup => lookup.CandidatesMax);
+        Assert.Equal((4, 61_000), (lookups.Length, candidates));
         var searcher = new WordSearcher(WordIndex.Of(app.Tracker.List(Room), query.Index), new());
         var (rows, hasMore) = searcher.Search(query.ToFilter(), HiddenKeys.None).Own.Merge();
 
-        // The search for the counts of all groups ends after 101 matches of each lookup, and rows are screened 32 at a time.
+        // Of the two admins, only the first is among the 50,000 candidates of the largest lookup.
         Assert.Equal((1, true), (rows.Length, hasMore));
-        Assert.InRange(searcher.ExaminedRows, 61_000, 61_000 + (4 * (101 + 32)));
+
+        // Each lookup runs again without the group, for the group counts. That run stops in the batch of the first match over the limit.
+        const int RowsPerBatch = 32;
+        var rowsForGroupCounts = lookups.Length * (WordSearcher.MatchesMax + 1 + RowsPerBatch);
+        Assert.InRange(searcher.ExaminedRows, candidates, candidates + rowsForGroupCounts);
     }
 
     [Fact]
@@ -218,8 +229,8 @@ public sealed class SearchTests : ViewTest
     // Indexing so many names can outlast a client call's timeout on a busy machine. This subscription has none, and keeps the shared index.
     private async Task TrackAndIndexAsync(HubApp app, int count, string name)
     {
-        foreach (var keys in Enumerable.Range(0, count).Chunk(1_000))
-            await NameAsync(app, [.. keys.Select(key => ($"{key}", name, (string?)null))]);
+        foreach (var numbers in Enumerable.Range(0, count).Chunk(1_000))
+            await NameAsync(app, [.. numbers.Select(number => ($"user{number}", name, (string?)null))]);
         DisposeAfterTest(await app.Tracker.SubscribeViewAsync(ViewQuery.ForPage(Room, 0, 1, "name").WithGroupBy("role").WithSearch("zzz")));
     }
 

@@ -21,12 +21,20 @@ Error.stackTraceLimit = 2;
 async function convergence(folder) {
   const load = file => import(pathToFileURL(join(folder, file)));
   const library = Object.assign({}, ...(await Promise.all(["index.js", "store/presence-store.js", "store/hook-views.js"].map(load))));
+
+  // The values that Math.random returns in turn, as percentages. The client uses them to vary its delays.
   const jitters = fc.noShrink(fc.array(fc.integer({ min: 1, max: 99 }), { minLength: 7, maxLength: 7 }));
 
   // Most tokens outlast the history, because a renewal or an expiry would repair a client that has diverged.
   const servers = fc.constantFrom({ isLegacy: true }, {}, { tokenSeconds: 60 });
-  return fc.asyncProperty(histories({ isRealTime: false }), servers, jitters, async (commands, server, percentages) => {
-    const [clock, { random }, { error }, logged] = [useVirtualTime(), Math, console, []];
+
+  // In a third of the histories, the client borrows a HubConnection from the application instead of creating one.
+  const borrowings = fc.constantFrom(false, false, true);
+  const commandLists = histories({ isRealTime: false });
+  return fc.asyncProperty(commandLists, servers, jitters, borrowings, async (commands, server, percentages, isBorrowed) => {
+    const clock = useVirtualTime();
+    const original = { random: Math.random, error: console.error };
+    const logged = [];
     let draws = 0;
     Math.random = () => percentages[draws++ % percentages.length] / 100;
     console.error = failure => logged.push(failure);
@@ -34,7 +42,7 @@ async function convergence(folder) {
       await new History(library, {
         server: new ModelServer(server),
         prefix: "",
-        isBorrowed: percentages[0] % 3 === 0,
+        isBorrowed,
         tokenSeconds: server.tokenSeconds,
         wait: milliseconds => clock.tickAsync(milliseconds),
         idleMs: 20_000,
@@ -45,8 +53,8 @@ async function convergence(folder) {
       assert.deepEqual(logged.filter(failure => failure.name !== "RefusedError"), []);
     } finally {
       clock.uninstall();
-      Math.random = random;
-      console.error = error;
+      Math.random = original.random;
+      console.error = original.error;
     }
   });
 }

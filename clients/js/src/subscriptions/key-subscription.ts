@@ -40,7 +40,7 @@ export class KeySubscription implements Subscription {
   error: RefusedError | undefined;
 
   /** Called when the server has sent the state of all keys. */
-  onState = (): void => {};
+  readonly stateListeners: (() => void)[] = [];
   readonly #reconciler: Reconciler;
   readonly #observer: KeyObserver;
   readonly #retry: Retry;
@@ -83,7 +83,7 @@ export class KeySubscription implements Subscription {
     on<string[]>("keys_state", online => {
       const state = new Set(online);
       this.#confirmed.hasState = true;
-      this.onState();
+      this.stateListeners.forEach(listener => listener());
       this.#apply(online, [...this.online].filter(key => !state.has(key)));
     });
     on<{ online: string[]; offline: string[] }>("keys_diff", ({ online, offline }) => this.#apply(online, offline));
