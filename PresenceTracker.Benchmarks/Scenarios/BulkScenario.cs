@@ -17,10 +17,10 @@ internal sealed class BulkScenario : Scenario
     public override string Title => "Bulk tracking over HTTP";
 
     public override string Method =>
-        $"One of three newly started Hosts receives {Count:n0} leases in one request, as JSON lines. The request is then repeated "
-        + $"{Posts - 1} more times with other topics. Each response reports how many leases were accepted.\n\n"
+        $"One of three newly started standalone servers receives {Count:n0} leases in one request, as JSON lines. The request is then "
+        + $"repeated {Posts - 1} more times with other topics. Each response reports how many leases were accepted.\n\n"
         + $"After a warm-up, {SingleLeases:n0} leases with different owners are then tracked with one request each, and renewed through "
-        + "another Host. They have either one key, or a key each. CPU time is that of all three Hosts.";
+        + "another server. They have either one key, or a key each. CPU time is that of all three servers.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {

@@ -24,9 +24,9 @@ internal sealed class ConnectionsScenario(bool isOverload, int perHost, int seco
 
     public override string Method =>
         isOverload
-            ? "As `connections`, but three Hosts share the rooms and the updates. "
+            ? "As `connections`, but three standalone servers share the rooms and the updates. "
                 + "With their clients, they saturate both cores, so this tests whether users "
-                + "stay online under overload. Memory is that of the largest Host, and includes the presences of the other two."
+                + "stay online under overload. Memory is that of the largest server, and includes the presences of the other two."
             : "One standalone server serves Phoenix Channels clients in rooms of ten. They send a heartbeat every 30 s, and 1,000 "
                 + $"updates per second in total, starting with a {WarmUpSeconds} s warm-up. The run fails if a connection is dropped or a "
                 + "member misses an update. Memory is the growth of the server process. The baseline is a bare WebSocket server with the "

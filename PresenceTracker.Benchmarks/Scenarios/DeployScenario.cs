@@ -55,7 +55,7 @@ internal sealed class DeployScenario(DeployKind kind, int clients, int servers, 
                 + $"- **Messages.** {Crowd.Listeners} of our clients receive up to 10 numbered messages per second until the kill.\n"
                 + "- **CPU time per rejoin** covers the whole first replacement, including the work for connected clients.",
             DeployKind.Small =>
-                $"As `deploy-large`, with {SmallClients} clients, half of them ours. Every Host is replaced. At the end, one "
+                $"As `deploy-large`, with {SmallClients} clients, half of them ours. Every server is replaced. At the end, one "
                     + "is killed whose clients never return.",
             _ => "As `deploy-large`, but without webhooks, and the servers are an ASP.NET Core application whose authorizer takes "
                 + $"{SlowAuthorizer.QueryMilliseconds} ms. It has the "

@@ -21,8 +21,8 @@ internal sealed class LeaseDeployScenario(string? host) : Scenario
     public override string Title => "Rolling deployment with leases";
 
     public override string Method =>
-        $"Three Hosts with `--lease-handover` and a webhook hold {Leases:n0} leases in {Rooms} rooms, which are never renewed. Three "
-        + "times, a new Host starts and an old one gets SIGTERM. Event streams follow all rooms on another Host.";
+        $"Three standalone servers with `--lease-handover` and a webhook hold {Leases:n0} leases in {Rooms} rooms, which are never "
+        + "renewed. Three times, a new server starts and an old one gets SIGTERM. Event streams follow all rooms on another server.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
@@ -37,7 +37,7 @@ internal sealed class LeaseDeployScenario(string? host) : Scenario
             Users($"users shown offline, of {Leases:n0}", on.Absences.ShownOffline, off.Absences.ShownOffline),
             Users("users reported to the webhook as gone", on.Absences.ReportedGone, off.Absences.ReportedGone),
             new(
-                "SIGTERM until the slowest Host has exited",
+                "SIGTERM until the slowest server has exited",
                 " s",
                 on.Seconds,
                 [new(Baseline, off.Seconds)],

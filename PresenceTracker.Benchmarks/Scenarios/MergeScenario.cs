@@ -45,12 +45,12 @@ internal sealed class MergeScenario : Scenario
             smallest ??= time;
             lines.Add(
                 new ScenarioLine(
-                    $"{Changes} changes with {size:n0} held",
+                    $"{Changes} changes with {size:n0} presences",
                     " ms",
                     time,
                     [new PeerValue($"with {Sizes[0]:n0}", smallest.Value)],
                     size == Sizes[^1] ? [Target.AtMost($"of that with {Sizes[0]:n0}", time / smallest.Value, 4)] : [],
-                    new PlotPoint($"Merging {Changes} changes", "presences held", size)
+                    new PlotPoint($"Merging {Changes} changes", "presences in memory", size)
                 )
             );
         }

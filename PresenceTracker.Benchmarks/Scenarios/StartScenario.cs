@@ -24,7 +24,7 @@ internal sealed class StartScenario(bool isBrief) : Scenario
         + $"they update their metas {UpdateLoad.PerSecond} times per second, and the first {Seconds} s are measured. Each figure is the "
         + $"median of {Starts} starts. The last servers then warm up for another {WarmUpSeconds} s, and are measured for {WarmPeriods} "
         + $"periods of {Seconds} s each, alternating every {UpdateLoad.IntervalSeconds} s. The warm figures are medians of those periods. "
-        + "The server has one CPU core, and the clients have another. The Host is "
+        + "The server has one CPU core, and the clients have another. The standalone server is "
         + "published as in the container image. The baseline is a bare WebSocket server that has also just started, with .NET's default "
         + "JIT and GC settings.";
 

@@ -15,8 +15,9 @@ internal sealed class StoreStartScenario : Scenario
     public override string Title => "Startup with a large store";
 
     public override string Method =>
-        $"A Host starts on a store with {FewUsers:n0} users, and then with {ManyUsers:n0}. Startup lasts until it returns the last-seen "
-        + $"time of the oldest user, and memory is its working set at that point. Each figure is the median of {Starts} starts.";
+        $"A standalone server starts on a store with {FewUsers:n0} users, and then with {ManyUsers:n0}. Startup lasts until it returns "
+        + "the last-seen time of the oldest user, and memory is its working set at that point. "
+        + $"Each figure is the median of {Starts} starts.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {

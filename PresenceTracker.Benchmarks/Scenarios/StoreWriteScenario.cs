@@ -23,7 +23,7 @@ internal sealed class StoreWriteScenario : Scenario
     public override string Method =>
         $"Each second, {LeavesPerSecond:n0} of {Users:n0} stored users join one of {Rooms:n0} rooms with an HTTP PUT, in scattered order. "
         + $"They leave with a DELETE after {Online / LeavesPerSecond} s, so both changes are written. No client watches the rooms. After "
-        + $"{WarmUpSeconds} s, the Host's CPU time is measured for {Seconds} s. It includes SQLite, but not the PostgreSQL server.";
+        + $"{WarmUpSeconds} s, the server's CPU time is measured for {Seconds} s. It includes SQLite, but not the PostgreSQL server.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
