@@ -17,7 +17,7 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ImmutableArray<Presence> Exchanged { get; init; } = [];
 
-    /// <summary>Those of the <see cref="Exchanged"/> presences that are leases which a stopping node has handed over.</summary>
+    /// <summary>The <see cref="Exchanged"/> leases that a stopping node has handed over.</summary>
     internal ImmutableArray<LeaseMove> Moves { get; init; } = [];
 
     public IEnumerable<Presence> Joins => Events.Where(e => e.Kind == PresenceEventKind.Joined).Select(e => e.Presence);

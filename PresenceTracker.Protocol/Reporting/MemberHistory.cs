@@ -65,6 +65,13 @@ internal sealed class MemberHistory(NodeDirectory directory)
         return unregistered;
     }
 
+    /// <summary>Records the nodes of the presences that are listed at the start, because such a node may have ended already.</summary>
+    public void AddNodesOf(IEnumerable<Presence> presences, MonotonicTime now)
+    {
+        foreach (var presence in presences.Where(presence => !presence.Node.IsSameProcess(directory.Self)))
+            MemberOf(presence.Node, now);
+    }
+
     public void Registered(NodeId node, ReporterStatus status, MonotonicTime now)
     {
         var member = MemberOf(node, now);

@@ -50,9 +50,10 @@ internal sealed class ReporterMonitor(
     private MonotonicTime Now => clock.Now;
 
     /// <summary>Adds the older reporters: those that started before this node.</summary>
-    public void Start(TopicView registry)
+    public void Start(TopicView registry, IEnumerable<TopicView> topics)
     {
         AddFailedMembers();
+        members.AddNodesOf(topics.SelectMany(topic => topic), Now);
         foreach (var (presence, status) in RegistrationsIn(registry))
         {
             clock.Observe(status.Clock);

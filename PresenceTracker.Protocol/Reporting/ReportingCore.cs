@@ -169,7 +169,8 @@ public sealed class ReportingCore
 
     private void Start(ReportingInput.Started started, List<ReportingEffect> effects)
     {
-        _monitor.Start(started.Registry); // The internal topic in which each reporter publishes its status.
+        // The registry is the internal topic in which each reporter publishes its status.
+        _monitor.Start(started.Registry, started.Topics);
 
         // The first reporter sends every presence. The others leave a join to a later reporter if it is dated at or after that one's start.
         // Dates are whole seconds, so a later reporter must also send the joins from earlier in this second. A repeat is harmless.

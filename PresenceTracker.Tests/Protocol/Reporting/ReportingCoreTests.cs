@@ -30,8 +30,8 @@ public sealed class ReportingCoreTests
     private static readonly NodeId Member = new("b:1", new Incarnation(1, 4));
 
     private readonly NodeDirectory _directory = new(Self);
-    private readonly ReportingCore _core;
     private readonly List<ReportingEffect> _effects = [];
+    private ReportingCore _core;
     private TopicView _room = TopicView.Empty("room");
     private TopicView _registry = TopicView.Empty("registry");
     private long _seconds = 1_000;
@@ -262,6 +262,23 @@ public sealed class ReportingCoreTests
             resets ? [ResetCause.ReporterLost] : [],
             _effects.OfType<ReportingEffect.SendReset>().Skip(1).Select(reset => reset.Cause)
         );
+    }
+
+    [Fact]
+    public void Node_reports_the_leaves_of_a_member_that_had_ended_before_it_began_to_report()
+    {
+        var retained = PresenceOf("ann", Member);
+        (_core, _room) = (new ReportingCore(Options, _directory), _room.After([PresenceEvent.Joined(retained)])!);
+        Handle(new ReportingInput.Started([_room], _registry));
+        Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
+        AddPeer();
+        PassWithPeer(seconds: 40, isReplicating: true);
+        _effects.Clear();
+
+        Change(PresenceEvent.Left(retained, LeaveReason.NodeLeft));
+
+        Assert.True(Assert.Single(Assert.Single(Batches).Events).IsLeave);
     }
 
     [Fact]
