@@ -21,7 +21,8 @@ for (const manifest of ["package.json", "clients/js/package.json"]) {
 }
 
 test("npm does not publish the repository's root", () => {
-  const { status, stderr } = run("npm publish --dry-run --offline", ROOT);
+  // The tests may run under "npm test --ignore-scripts", whose options a nested npm inherits.
+  const { status, stderr } = run("npm publish --dry-run --offline --ignore-scripts=false", ROOT);
   assert.notEqual(status, 0);
   assert.match(stderr, /Publish the package in clients\/js/);
 });
