@@ -1,4 +1,3 @@
-using Akka.Cluster.Tools.PublishSubscribe;
 using PresenceTracker.AkkaCluster;
 
 namespace PresenceTracker.Tests.Cluster;
@@ -46,21 +45,34 @@ public sealed class PresenceNewsTests
         var settings = $"{ClusterSettings(seed)}\npresence.cluster.diffs = on\npresence.lease-handover = on";
         await using var publisher = PresenceNode.Start(new PresenceTrackerOptions { NodePort = seed, Hocon = settings });
         await publisher.Tracker.Ready.InTime();
+        var received = new ConcurrentQueue<PresenceNews>();
+        publisher.System.ActorOf(Props.Create(() => new Recorder(received)));
+
+        // The oldest tracker publishes, and start times are whole seconds. Changes are lost until it has begun to publish.
+        var (readyAt, changes) = (TimeProvider.System.GetUtcNow().ToUnixTimeSeconds(), 0);
+        await Eventually.HoldsAsync("the first news", Expect.WaitTimeout, async () =>
+        {
+            await publisher.Tracker.TrackAsync(Room, $"user {changes++}", Owner.Connection("c1"));
+            return received.IsEmpty || TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() <= readyAt ? $"{received.Count} news" : null;
+        });
         await using var holder = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0, Hocon = settings });
         await holder.Tracker.Ready.InTime();
-        var inbox = Akka.Actor.Inbox.Create(publisher.System);
-        inbox.Send(DistributedPubSub.Get(publisher.System).Mediator, new Subscribe(PresenceNews.NameOf(Room), inbox.Receiver));
-        Assert.IsType<SubscribeAck>(await inbox.ReceiveAsync(Expect.WaitTimeout));
         await holder.Tracker.TrackAsync(Room, "bot", Owner.Lease(TimeSpan.FromHours(1)));
-        Assert.Equal(PresenceEventKind.Joined, await NextAsync());
+        await NewsOfBotAsync(PresenceEventKind.Joined);
 
         await holder.Tracker.LeaveAsync().InTime();
         await publisher.Tracker.UntrackKeyAsync(Room, "bot");
+        await NewsOfBotAsync(PresenceEventKind.Left);
 
-        Assert.Equal(PresenceEventKind.Left, await NextAsync());
+        Assert.All(received, news => Assert.NotEmpty(news.Events));
 
-        async Task<PresenceEventKind> NextAsync() =>
-            Assert.Single(Assert.IsType<PresenceNews>(await inbox.ReceiveAsync(Expect.WaitTimeout)).Events).Kind;
+        Task NewsOfBotAsync(PresenceEventKind kind) => Eventually.HoldsAsync($"news that the bot has {kind}", Expect.WaitTimeout, () =>
+            {
+                var hasArrived = received
+                    .SelectMany(news => news.Events)
+                    .Any(change => (change.Presence.Key, change.Kind) == ("bot", kind));
+                return Task.FromResult(hasArrived ? null : $"{received.Count} news");
+            });
     }
 
     private static string ClusterSettings(int seed) =>
@@ -73,4 +85,13 @@ public sealed class PresenceNewsTests
               cluster.pub-sub.gossip-interval = 100 ms
             }
             """;
+
+    private sealed class Recorder : ReceiveActor
+    {
+        public Recorder(ConcurrentQueue<PresenceNews> received)
+        {
+            Receive<PresenceNews>(received.Enqueue);
+            PresenceNews.Subscribe(Context.System, Room, Self);
+        }
+    }
 }
