@@ -13,13 +13,13 @@ internal sealed class PushReceipts(GossipOptions options, NodeId from, TokenSour
     // More pushes than the sender's flow control window can hold, even if all have the minimum size.
     private const int UnhandledMax = 8_192;
 
-    private readonly SortedDictionary<ulong, int> _unhandled = [];
+    private readonly SortedList<ulong, int> _unhandled = [];
     private ulong _highest;
     private ulong _acknowledged;
     private int _handledBytes;
     private ulong? _timer;
 
-    private ulong Acknowledgeable => _unhandled.Count == 0 ? _highest : _unhandled.First().Key - 1;
+    private ulong Acknowledgeable => _unhandled.Count == 0 ? _highest : _unhandled.GetKeyAtIndex(0) - 1;
 
     /// <summary>Whether a push before this one is lost: numbers have no gaps, and messages between two nodes stay in order.</summary>
     public bool HasGapBefore(ulong number) => number > _highest && number - _highest > 1;

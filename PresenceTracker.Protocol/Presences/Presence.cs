@@ -127,7 +127,10 @@ public sealed class Presence
     public ReadOnlyMemory<byte> RefUtf8 => _text.AsMemory(0, RefBytes);
 
     /// <summary>The meta. Each call allocates a new object, but does not copy the text.</summary>
-    public Meta Meta => Meta.Of(_text.AsMemory(MetaStart), _jsonOptions);
+    public Meta Meta => Meta.Of(MetaUtf8, _jsonOptions);
+
+    /// <summary><see cref="Meta"/> as it is stored, without an allocation.</summary>
+    internal ReadOnlyMemory<byte> MetaUtf8 => _text.AsMemory(MetaStart);
 
     /// <summary>
     /// How long the presence stays listed after its connection or its node is lost, in whole milliseconds. Zero for most owners.

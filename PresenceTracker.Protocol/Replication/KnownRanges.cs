@@ -37,7 +37,7 @@ internal sealed class KnownRanges
     /// </summary>
     public List<(ulong From, ulong To)> OlderThan(ulong from, ulong to, ulong asOf)
     {
-        var older = new List<(ulong From, ulong To)>();
+        var older = new List<(ulong From, ulong To)>(capacity: 1);
         var position = from;
         foreach (var range in _ranges)
         {

@@ -81,7 +81,7 @@ internal sealed class OperationLog(LogBudget budget)
             throw new InvariantViolationException($"Cannot read the operations after {from}, because the log starts at {Start}.");
         }
 
-        var between = ImmutableArray.CreateBuilder<Removal>();
+        var between = ImmutableArray.CreateBuilder<Removal>((int)Math.Min(to - from, 8));
 
         // Searches backwards from the newest page, because most requests ask only for recent removals.
         var page = _pages.Count;

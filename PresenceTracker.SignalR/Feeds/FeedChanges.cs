@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
@@ -54,11 +56,19 @@ internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<Topi
 
     private KeyTransition[] FindKeys() => [.. diffs.SelectMany(KeyTransition.AllIn)];
 
-    private EncodedDiff[] EncodeMerged() => [Encode(batch.After, diffs is [var only] ? only.Events : Events.ToList())];
+    private EncodedDiff[] EncodeMerged() => [Encode(batch.After, diffs is [var only] ? only.Events : AllEvents())];
+
+    private ImmutableArray<PresenceEvent> AllEvents()
+    {
+        var events = ImmutableArray.CreateBuilder<PresenceEvent>(diffs.Sum(static diff => diff.Events.Length));
+        foreach (var diff in diffs)
+            events.AddRange(diff.Events);
+        return events.MoveToImmutable();
+    }
 
     private EncodedDiff[] EncodeSeparately() => [.. diffs.Select(diff => Encode(diff.After, diff.Events))];
 
-    private EncodedDiff Encode(TopicView after, IReadOnlyList<PresenceEvent> events)
+    private EncodedDiff Encode(TopicView after, ImmutableArray<PresenceEvent> events)
     {
         var message = FeedMessage.Diff(after, events, batch.Fields);
         if (message is not null)

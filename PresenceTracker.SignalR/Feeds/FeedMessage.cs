@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Phoenix;
@@ -70,14 +71,14 @@ internal sealed class FeedMessage : SharedPayload
         };
 
     /// <returns>Null if the changes cancel out.</returns>
-    public static FeedMessage? Diff(TopicView after, IReadOnlyList<PresenceEvent> changes, IReadOnlyDictionary<string, Meta> fields)
+    public static FeedMessage? Diff(TopicView after, ImmutableArray<PresenceEvent> changes, IReadOnlyDictionary<string, Meta> fields)
     {
         var diff = new PhoenixDiff(changes);
         if (diff.IsEmpty)
             return null;
 
         PresenceWriter write = (json, extras, escapesKeys) => PhoenixJson.WriteDiff(json, diff, new(fields, extras, escapesKeys));
-        return new("presence_diff", after.Topic, write) { NeedsEscaping = diff.HasKey(PrototypeNames.NeedsEscaping) };
+        return new("presence_diff", after.Topic, write) { NeedsEscaping = diff.NeedsEscaping };
     }
 
     public static FeedMessage ViewChange(string id, string? topic, PresenceWriter write) =>

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace PresenceTracker.SignalR.Phoenix;
 
 /// <summary>
@@ -6,18 +8,65 @@ namespace PresenceTracker.SignalR.Phoenix;
 /// </summary>
 internal sealed class PhoenixDiff
 {
+    // Up to this many changes, comparing each pair of keys costs less than hashing them.
+    private const int ComparedChangesMax = 16;
+
     /// <param name="changes">The changes of one topic, in order.</param>
-    public PhoenixDiff(IReadOnlyList<PresenceEvent> changes)
+    public PhoenixDiff(ImmutableArray<PresenceEvent> changes) =>
+        (Joins, Leaves) = changes.Length <= ComparedChangesMax && AreIndependent(changes) ? Split(changes) : Merge(changes);
+
+    /// <summary>The metas, grouped by key.</summary>
+    public PhoenixMeta[] Joins { get; }
+
+    /// <inheritdoc cref="Joins"/>
+    public PhoenixMeta[] Leaves { get; }
+
+    public bool IsEmpty => Joins.Length == 0 && Leaves.Length == 0;
+
+    public bool NeedsEscaping => HasKeyToEscape(Joins) || HasKeyToEscape(Leaves);
+
+    private static bool HasKeyToEscape(PhoenixMeta[] metas) =>
+        Array.Exists(metas, static meta => PrototypeNames.NeedsEscaping(meta.Presence.Key));
+
+    // In a small room, almost every diff changes each key once, so nothing cancels out and no key needs grouping.
+    private static bool AreIndependent(ImmutableArray<PresenceEvent> changes)
     {
-        // In a small room, almost every diff has one change, which nothing can cancel.
-        if (changes is [var only] && only.Previous?.RefUtf8.Span.SequenceEqual(only.Presence.RefUtf8.Span) != true)
+        for (var i = 0; i < changes.Length; i++)
         {
-            var hasLeft = only.Kind == PresenceEventKind.Left;
-            Joins = hasLeft ? [] : [new PhoenixMeta(only.Presence, only.Previous)];
-            Leaves = (hasLeft ? only.Presence : only.Previous) is { } left ? [new PhoenixMeta(left)] : [];
-            return;
+            var (presence, previous) = (changes[i].Presence, changes[i].Previous);
+            if (previous?.RefUtf8.Span.SequenceEqual(presence.RefUtf8.Span) == true)
+                return false;
+
+            foreach (var earlier in changes.AsSpan(0, i))
+            {
+                if (earlier.Presence.KeyHash == presence.KeyHash)
+                    return false;
+            }
         }
 
+        return true;
+    }
+
+    private static (PhoenixMeta[] Joins, PhoenixMeta[] Leaves) Split(ImmutableArray<PresenceEvent> changes)
+    {
+        var (joins, leaves) = (new PhoenixMeta[changes.Length], new PhoenixMeta[changes.Length]);
+        var (joinCount, leaveCount) = (0, 0);
+        foreach (var change in changes)
+        {
+            var hasLeft = change.Kind == PresenceEventKind.Left;
+            if (!hasLeft)
+                joins[joinCount++] = new PhoenixMeta(change.Presence, change.Previous);
+            if ((hasLeft ? change.Presence : change.Previous) is { } left)
+                leaves[leaveCount++] = new PhoenixMeta(left);
+        }
+
+        Array.Resize(ref joins, joinCount);
+        Array.Resize(ref leaves, leaveCount);
+        return (joins, leaves);
+    }
+
+    private static (PhoenixMeta[] Joins, PhoenixMeta[] Leaves) Merge(ImmutableArray<PresenceEvent> changes)
+    {
         Dictionary<(string Key, string Ref), PhoenixMeta> joins = [],
             leaves = [];
         foreach (var change in changes)
@@ -28,7 +77,7 @@ internal sealed class PhoenixDiff
                 Join(change.Presence, change.Previous is { } previous ? Leave(previous) : null);
         }
 
-        (Joins, Leaves) = (ByKey(joins.Values), ByKey(leaves.Values));
+        return (ByKey(joins.Values), ByKey(leaves.Values));
 
         void Join(Presence presence, Presence? previous)
         {
@@ -48,17 +97,6 @@ internal sealed class PhoenixDiff
             return presence;
         }
     }
-
-    /// <summary>The metas, grouped by key.</summary>
-    public PhoenixMeta[] Joins { get; }
-
-    /// <inheritdoc cref="Joins"/>
-    public PhoenixMeta[] Leaves { get; }
-
-    public bool IsEmpty => Joins.Length == 0 && Leaves.Length == 0;
-
-    public bool HasKey(Func<string, bool> predicate) =>
-        Array.Exists(Joins, meta => predicate(meta.Presence.Key)) || Array.Exists(Leaves, meta => predicate(meta.Presence.Key));
 
     private static PhoenixMeta[] ByKey(IEnumerable<PhoenixMeta> metas) =>
         [.. metas.GroupBy(meta => meta.Presence.Key, StringComparer.Ordinal).SelectMany(ofKey => ofKey)];

@@ -33,8 +33,14 @@ internal static class PhoenixJson
     public static JsonWriterOptions WriterOptions { get; } = new() { Encoder = new PlainJsonEncoder() };
 
     /// <summary>Writes all presences of a topic: <c>{key: {"metas": [meta]}}</c>.</summary>
-    public static void WriteState(Utf8JsonWriter json, TopicView view, ListFormat format) =>
-        WriteKeys(json, view.Select(presence => new PhoenixMeta(presence)), format);
+    public static void WriteState(Utf8JsonWriter json, TopicView view, ListFormat format)
+    {
+        json.WriteStartObject();
+        string? key = null;
+        foreach (var presence in view)
+            WriteNext(json, ref key, new PhoenixMeta(presence), format);
+        EndKeys(json, key, format);
+    }
 
     /// <summary>Encodes a state piece by piece, so that a slow reader holds one piece. Each is valid until the next is requested.</summary>
     public static IEnumerable<ReadOnlyMemory<byte>> StateChunks(TopicView view, ListFormat format)
@@ -54,16 +60,14 @@ internal static class PhoenixJson
             buffer.ResetWrittenCount();
         }
 
-        if (key is not null)
-            EndKey(json, format.Fields.GetValueOrDefault(key));
-        json.WriteEndObject();
+        EndKeys(json, key, format);
         json.Flush();
         yield return buffer.WrittenMemory;
     }
 
     /// <summary>The approximate size of these presences as JSON, without enrichment.</summary>
     public static long EstimateBytes(IEnumerable<Presence> presences) =>
-        presences.Sum(presence => (long)presence.Meta.Utf8.Length + PresenceOverheadBytes);
+        presences.Sum(presence => (long)presence.MetaUtf8.Length + PresenceOverheadBytes);
 
     /// <summary>What changed: <c>{"joins": state, "leaves": state}</c>, both always present.</summary>
     public static void WriteDiff(Utf8JsonWriter json, PhoenixDiff diff, ListFormat format)
@@ -91,7 +95,7 @@ internal static class PhoenixJson
     }
 
     /// <param name="metas">Must be grouped by key.</param>
-    private static void WriteKeys(Utf8JsonWriter json, IEnumerable<PhoenixMeta> metas, ListFormat format)
+    private static void WriteKeys(Utf8JsonWriter json, PhoenixMeta[] metas, ListFormat format)
     {
         json.WriteStartObject();
         string? key = null;
@@ -100,9 +104,7 @@ internal static class PhoenixJson
             WriteNext(json, ref key, meta, format);
         }
 
-        if (key is not null)
-            EndKey(json, format.Fields.GetValueOrDefault(key));
-        json.WriteEndObject();
+        EndKeys(json, key, format);
     }
 
     /// <param name="key">The key whose object is open; null before the first.</param>
@@ -119,6 +121,13 @@ internal static class PhoenixJson
         }
 
         WriteMeta(json, presence, previous, format.Extras);
+    }
+
+    private static void EndKeys(Utf8JsonWriter json, string? openKey, ListFormat format)
+    {
+        if (openKey is not null)
+            EndKey(json, format.Fields.GetValueOrDefault(openKey));
+        json.WriteEndObject();
     }
 
     private static void EndKey(Utf8JsonWriter json, Meta? fields)
@@ -139,14 +148,14 @@ internal static class PhoenixJson
     private static void WriteMeta(Utf8JsonWriter json, Presence presence, Presence? previous, MetaExtras extras)
     {
         var needsOnlyPlainRefs = extras == MetaExtras.None && HasPlainRef(presence) && (previous is null || HasPlainRef(previous));
-        if (needsOnlyPlainRefs && IsCompact(presence.Meta.Utf8.Span))
+        if (needsOnlyPlainRefs && IsCompact(presence.MetaUtf8.Span))
         {
             WriteVerbatim(json, presence, previous);
             return;
         }
 
         json.WriteStartObject();
-        using (var meta = JsonDocument.Parse(presence.Meta.Utf8))
+        using (var meta = JsonDocument.Parse(presence.MetaUtf8))
         {
             foreach (var member in meta.RootElement.EnumerateObject())
             {
@@ -181,7 +190,7 @@ internal static class PhoenixJson
     /// <summary>Copies the meta's bytes and appends the refs. Parsing each meta would dominate the encoding of a large topic.</summary>
     private static void WriteVerbatim(Utf8JsonWriter json, Presence presence, Presence? previous)
     {
-        var members = presence.Meta.Utf8.Span[..^1];
+        var members = presence.MetaUtf8.Span[..^1];
         var comma = members.Length == 1 ? [] : ","u8;
         var @ref = presence.RefUtf8.Span;
         var text = ArrayPool<byte>.Shared.Rent(members.Length + @ref.Length + (previous?.RefUtf8.Length ?? 0) + RefNamesBytesMax);

@@ -132,8 +132,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     /// <summary>Updates the key index. Additions come first, so a key that moves to another topic never appears offline.</summary>
     private List<(string Key, bool IsPresent)> PublishKeys(ChangeBatch batch)
     {
-        // A typical diff adds or removes one key.
-        var changed = new List<(string Key, bool IsPresent)>(batch.Diffs.Length);
+        List<(string Key, bool IsPresent)> changed = [];
         List<Presence> gone = [];
         List<PresenceEvent>? leaves = batch.UnseenLeaves.IsEmpty ? null : [.. batch.UnseenLeaves];
         foreach (var diff in batch.Diffs)
@@ -184,7 +183,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         }
 
         _pendingCount.Change += change;
-        var bytes = PresenceBytes + (presence.Key.Length * sizeof(char)) + presence.Meta.Utf8.Length;
+        var bytes = PresenceBytes + (presence.Key.Length * sizeof(char)) + presence.MetaUtf8.Length;
         Volatile.Write(ref _presenceBytes, _presenceBytes + (change * bytes));
     }
 

@@ -146,5 +146,5 @@ internal sealed class NodeEvents
 
     /// <summary>An update that leaves the meta unchanged can only come from <c>RefreshAsync</c>, which invalidates caches.</summary>
     private static bool IsRefresh(PresenceEvent change) =>
-        change.Previous is { } previous && previous.Meta.Utf8.Span.SequenceEqual(change.Presence.Meta.Utf8.Span);
+        change.Previous is { } previous && previous.MetaUtf8.Span.SequenceEqual(change.Presence.MetaUtf8.Span);
 }

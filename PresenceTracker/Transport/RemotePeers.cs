@@ -25,7 +25,7 @@ internal sealed class RemotePeers(ExtendedActorSystem system, PeerPorts ports, s
         }
         else
         {
-            _ = ports.SendAsync(address, () => Send(address, envelope));
+            SendAfterProbe(address, envelope);
         }
     }
 
@@ -48,6 +48,9 @@ internal sealed class RemotePeers(ExtendedActorSystem system, PeerPorts ports, s
     // Needs no cache, because Akka.Remote has its own bounded cache for each thread.
     internal IActorRef Find(string address) =>
         system.Provider.ResolveActorRef($"{_protocol}://{system.Name}@{address}{ActorPaths.Root}/{actorName}");
+
+    // A method of its own, so that the usual path allocates no closure.
+    private void SendAfterProbe(string address, Wire.Envelope envelope) => _ = ports.SendAsync(address, () => Send(address, envelope));
 
     private void Send(string address, Wire.Envelope envelope)
     {

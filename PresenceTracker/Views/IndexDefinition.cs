@@ -29,7 +29,7 @@ internal readonly record struct IndexDefinition(string? SortBy, string? GroupBy,
 
     private static Utf8JsonReader Read(Presence presence)
     {
-        var json = new Utf8JsonReader(presence.Meta.Utf8.Span);
+        var json = new Utf8JsonReader(presence.MetaUtf8.Span);
         json.Read();
         return json;
     }

@@ -149,7 +149,7 @@ internal static class ChangesCodec
             DotStep = isBrief && step == 1 ? 0 : step, // Protobuf omits a 0, and the decoder reads a missing step as 1.
             Topic = entry.Topic,
             Key = entry.Key,
-            Meta = UnsafeByteOperations.UnsafeWrap(entry.Meta.Utf8),
+            Meta = UnsafeByteOperations.UnsafeWrap(entry.MetaUtf8),
             LeaveGraceMs = (uint)entry.LeaveGrace.TotalMilliseconds,
             // Only a lease (a presence that expires unless renewed) has a term, and only a login (a user's session) has a stamp.
             Term = (uint)entry.Term,

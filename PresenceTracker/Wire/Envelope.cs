@@ -25,7 +25,7 @@ internal abstract record Envelope : IDeadLetterSuppression, INoSerializationVeri
     internal PeerTraffic? Traffic { get; set; }
 
     /// <summary>The encoded length of a received envelope.</summary>
-    internal int Bytes { get; init; }
+    internal int Bytes { get; set; }
 
     /// <summary>
     /// When sending, whether to use the brief (abbreviated) encoding. When receiving, whether the sender has announced that it accepts

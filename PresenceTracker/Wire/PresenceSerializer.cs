@@ -107,7 +107,8 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
         {
             var message = Decode(bytes, manifest);
             _json?.ApplyTo(EventsForApplication(message));
-            return message is Envelope envelope ? envelope with { Bytes = bytes.Length } : message;
+            (message as Envelope)?.Bytes = bytes.Length;
+            return message;
         }
         catch (WireFormatException)
         {
