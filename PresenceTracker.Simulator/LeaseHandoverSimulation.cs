@@ -132,6 +132,7 @@ internal sealed class LeaseHandoverSimulation
             case HandoverKind.SilentReceiver:
                 var (from, to) = _prng.Chance(0.5) ? (stopping, receiver) : (receiver, stopping);
                 Soon(() => Hold(from, to, _prng.Between(1.1, 2)));
+                Soon(() => _backends.RenewBriefly(stopping));
                 break;
             case HandoverKind.LaggingReader:
                 // The reader must not get the new presences from a third node either.

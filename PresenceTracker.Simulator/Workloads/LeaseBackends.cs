@@ -51,6 +51,16 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
             cluster.Events.After(NextDelay(), () => Write(lease, stopping));
     }
 
+    /// <summary>Renews some leases at their holder for so short a time that they expire while their receiver is still silent.</summary>
+    public void RenewBriefly(SimulatedNode holder)
+    {
+        foreach (var lease in leases.Values.Where(lease => IsSettled(lease) && prng.Chance(0.2)))
+            Call(lease, holder, Renewal(lease, holder, prng.Between(Silence / 2, Silence)), () => { });
+
+        bool IsSettled(ExpectedLease lease) =>
+            !lease.HasEnded && cluster.Events.Now - lease.WrittenAt > TakeoverMax && lease.ExpiresAt - cluster.Events.Now > 4 * Silence;
+    }
+
     private SimulatedNode AnyNode() => prng.Pick(cluster.Running.Except(_avoided).Where(node => node.IsReady).ToList());
 
     private TimeSpan NextDuration() => TimeSpan.FromSeconds(prng.Between(8.0, 16));
