@@ -29,6 +29,7 @@ internal sealed class LeaseHandoverSimulation
         options = options with
         {
             HasTables = true,
+            BusyShare = SwarmOptions.BusyShareOf(seed),
             DelayMean = TimeSpan.FromMilliseconds(_prng.Pick<double>([0.3, 5])),
             Reporting = hasSlowReceiver || _prng.Chance(0.5) ? SimulatedReporter.OptionsOf(options) : null,
         };

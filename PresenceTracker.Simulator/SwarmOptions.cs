@@ -21,6 +21,7 @@ internal sealed record SwarmOptions
     private const double LimitsShare = 0.2;
     private const ulong InvisibleEvery = 3;
     private const ulong SlowLinksEvery = 4;
+    private const ulong BusyEvery = 5;
 
     public required ulong Seed { get; init; }
 
@@ -63,6 +64,9 @@ internal sealed record SwarmOptions
     public required ReplicationOptions Replication { get; init; }
 
     public required TopologyOptions Topology { get; init; }
+
+    /// <summary>The share of local changes at which a node is busy, so that they wait for a frame.</summary>
+    public double BusyShare { get; init; }
 
     public DeliveryOptions Delivery { get; init; } = new();
 
@@ -126,6 +130,15 @@ internal sealed record SwarmOptions
             Topology = new TopologyOptions(),
         };
     }
+
+    /// <summary>Of five seeds, one has nodes that are always busy, and one has nodes that are busy half of the time.</summary>
+    public static double BusyShareOf(ulong seed) =>
+        (seed % BusyEvery) switch
+        {
+            1 => 1,
+            3 => 0.5,
+            _ => 0,
+        };
 
     public static SwarmOptions Draw(ulong seed)
     {
@@ -198,6 +211,11 @@ internal sealed record SwarmOptions
 
         // As with the defaults, a node that is down is presumed dead well before it is removed.
         options = options with { Delivery = new() { PresumedDeadAfter = options.Membership.RemovedAfter / 3 } };
+        options = options with
+        {
+            BusyShare = BusyShareOf(seed),
+            Gossip = options.Gossip with { FrameBytesMax = options.Replication.Set.MessageBytesMax },
+        };
         var limits = new Prng(seed ^ LimitsSalt);
         options = limits.Chance(LimitsShare) ? DrawLimits(options, limits) : options;
         return ReportingDraws.WithReporters(options);

@@ -13,7 +13,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// A starting node is synced (caught up) once it has reached its target: the contexts of synced peers. It collects them in
 /// <c>Peer.Reading</c>: <c>Compare</c> notes the unequal buckets, <c>Read</c> their contexts, and <c>Finish</c> adds them to the target.
 /// </remarks>
-internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRule sync, DigestRounds rounds)
+internal sealed class DigestExchange(GossipState state, PushSender pushes, PullTable pulls, SyncRule sync, DigestRounds rounds)
 {
     // Three tries fit into a round, even when messages are lost. The next round finds what they missed.
     private const int RetriesMax = 2;
@@ -70,7 +70,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         }
         else
         {
-            rounds.OnPossibleLoss(step);
+            OnDifference(step);
             AwaitContexts(peer, message, RequestContexts(peer, grid, unequal, message.Question, step), step);
         }
 
@@ -96,8 +96,8 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
 
         if (message.Reply)
         {
-            rounds.OnPossibleLoss(step);
-            step.Send(peer.Id, DigestPage.Of(state, grid, message.Buckets, first: 0, sync.IsSynced) with { AnswerTo = message.Question });
+            OnDifference(step);
+            step.Send(peer.Id, PageOf(grid, message.Buckets, first: 0, step) with { AnswerTo = message.Question });
         }
 
         Read(peer, grid, message, step);
@@ -176,9 +176,23 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
     /// <returns>The number of contexts sent.</returns>
     private int RequestContexts(Peer peer, BucketGrid grid, List<int> wanted, ulong answerTo, GossipStep step, int? first = null)
     {
-        var page = DigestPage.Of(state, grid, wanted, first ?? state.Prng.Next(wanted.Count), sync.IsSynced);
+        var page = PageOf(grid, wanted, first ?? state.Prng.Next(wanted.Count), step);
         step.Send(peer.Id, page with { Reply = true, Question = StartRequest(peer, step.Now), AnswerTo = answerTo });
         return page.Contexts.Length;
+    }
+
+    private GossipMessage.DigestContexts PageOf(BucketGrid grid, IReadOnlyList<int> buckets, int first, GossipStep step)
+    {
+        // The contexts count the deltas that wait for the next frame. Unless those arrive first, the peer would pull them.
+        pushes.Flush(step);
+        return DigestPage.Of(state, grid, buckets, first, sync.IsSynced);
+    }
+
+    // While pushes flow, digests always differ. Only a change that has to be pulled is then a sign of a loss.
+    private void OnDifference(GossipStep step)
+    {
+        if (!state.InFlight.ExplainsDifference(step.Now))
+            rounds.OnPossibleLoss(step);
     }
 
     private ulong StartRequest(Peer peer, MonotonicTime now)
@@ -206,7 +220,12 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
     {
         if (!state.Owns(replica))
         {
-            pulls.Offer(replica, peer.Id, context, step);
+            if (context > state.Contexts.PositionOf(replica)?.Context && !state.InFlight.Covers(replica, context, peer.Id, step.Now))
+            {
+                rounds.OnPossibleLoss(step);
+                pulls.Offer(replica, peer.Id, context, step);
+            }
+
             if (state.Contexts.PositionOf(replica) is null && state.Peers.Get(replica.Node) is not null)
             {
                 step.Emit(new GossipEffect.UnknownReplicaSeen(replica));

@@ -16,6 +16,7 @@ namespace PresenceTracker.Protocol.Gossip;
 public sealed class GossipCore
 {
     private readonly GossipState _state;
+    private readonly PushSender _pushes;
     private readonly PullTable _pulls; // Offer tells it that a peer has reached a context. It pulls if this node is behind.
     private readonly PullServer _server; // Answers the peers' pulls.
     private readonly SyncRule _sync; // Decides when this node has caught up with the cluster after its start.
@@ -30,11 +31,12 @@ public sealed class GossipCore
     {
         options.Validate();
         _state = new GossipState(options, self, prng);
+        _pushes = new PushSender(_state);
         _pulls = new PullTable(_state);
         _server = new PullServer(_state);
         _sync = new SyncRule(_state);
         _rounds = new DigestRounds(_state, _sync);
-        _digests = new DigestExchange(_state, _pulls, _sync, _rounds);
+        _digests = new DigestExchange(_state, _pushes, _pulls, _sync, _rounds);
         _lag = new ReplicationLag(_state.Contexts);
         _requests = new ContextRequests(_state, _sync);
     }
@@ -61,7 +63,10 @@ public sealed class GossipCore
                 _sync.HaveAllSeedsAnswered = seeds.Unanswered == 0;
                 break;
             case GossipInput.LocalChange change:
-                Push(change.Deltas, step);
+                _pushes.OnLocalChange(change, step);
+                break;
+            case GossipInput.BacklogHandled:
+                _pushes.Flush(step);
                 break;
             case GossipInput.PushHandled handled:
                 _state.Peers.Get(handled.From)?.Receipts.Handle(handled.Number, step);
@@ -82,6 +87,7 @@ public sealed class GossipCore
                 _pause.OnLostConnectionFound(step);
                 break;
             case GossipInput.GapFound gap when _state.Peers.Get(gap.Via) is not null:
+                _state.InFlight.Forget(gap.Replica);
                 _pulls.OfferGap(gap.Replica, gap.Via, _lag.HighestReported(gap.Replica), step);
                 break;
             case GossipInput.StateHashDiffers(var differing) when _state.Peers.Get(differing) is { } other:
@@ -93,6 +99,10 @@ public sealed class GossipCore
                 break;
             case GossipInput.BroadcastReceived(var via, var changes):
                 OnBroadcast(via, changes, step);
+                break;
+            case GossipInput.MessageReceived(var from, GossipMessage.PushFrame frame):
+                foreach (var push in frame.Pushes)
+                    Receive(from, push, step);
                 break;
             case GossipInput.MessageReceived(var from, var message):
                 Receive(from, message, step);
@@ -127,7 +137,7 @@ public sealed class GossipCore
         switch (input)
         {
             case GossipInput.PeerUp up when _state.Peers.Get(up.Peer) is null:
-                var peer = new Peer(up.Peer, _state.Options, _state.Tokens, _state.ReadDelay);
+                var peer = new Peer(up.Peer, _state.Options, _state.Tokens, _state.ReadDelay) { AcceptsFrames = up.AcceptsFrames };
                 _state.Peers.Add(peer);
                 _sync.PeerAdded(step);
                 _rounds.SendRoot(peer, step);
@@ -148,11 +158,13 @@ public sealed class GossipCore
             case GossipInput.ReplicaAdded added:
                 _state.UpdateIncarnation(added.Replica);
                 _lag.Remove(added.Replica);
+                _state.InFlight.Forget(added.Replica);
                 _state.Contexts.Add(added.Replica, added.Position);
                 _rounds.OnPossibleLoss(step);
                 break;
             case GossipInput.ReplicaRemoved removed when _state.Contexts.Remove(removed.Replica):
                 _lag.Remove(removed.Replica);
+                _state.InFlight.Forget(removed.Replica);
                 _pulls.Forget(removed.Replica, step);
                 _sync.ReplicaRemoved(removed.Replica);
                 _rounds.OnPossibleLoss(step);
@@ -174,6 +186,9 @@ public sealed class GossipCore
                 break;
             case GossipTimer.StalledPeersDue stalled:
                 _rounds.ContactStalledPeers(stalled.Token, step);
+                break;
+            case GossipTimer.FrameDue frame:
+                _pushes.TimerFired(frame.Token, step);
                 break;
             case GossipTimer.AckDue ack:
                 _state.Peers.Get(ack.Peer)?.Receipts.TimerFired(ack.Token, step);
@@ -205,11 +220,11 @@ public sealed class GossipCore
     /// <summary>Records the contexts that the message mentions, to measure the replication lag.</summary>
     private void RecordLag(GossipMessage message, MonotonicTime now)
     {
-        IEnumerable<ReplicaContext> reported = message switch
+        ReadOnlySpan<ReplicaContext> reported = message switch
         {
             GossipMessage.Push push => [new ReplicaContext(push.Changes.Replica, push.Changes.LatestVersion)],
             GossipMessage.PullReply { Changes: { } changes } => [new ReplicaContext(changes.Replica, changes.LatestVersion)],
-            GossipMessage.DigestContexts digest => digest.Contexts,
+            GossipMessage.DigestContexts digest => digest.Contexts.AsSpan(),
             _ => [],
         };
         foreach (var (replica, context) in reported)
@@ -273,39 +288,6 @@ public sealed class GossipCore
         return null;
     }
 
-    /// <summary>
-    /// Sends a local change to each peer whose flow control window has room for it (<c>Reserve</c> returns the push number, or else 0). In
-    /// a large cluster, this node has a few neighbors instead, and broadcasts the change through them (<c>Publish</c>).
-    /// </summary>
-    private void Push(ImmutableArray<ReplicaChanges> deltas, GossipStep step)
-    {
-        if (!_state.Options.PushEnabled)
-        {
-            return;
-        }
-
-        if (_state.Peers.Neighbors is not null)
-        {
-            step.Effects.AddRange(deltas.Select(delta => new GossipEffect.Publish(delta)));
-            return;
-        }
-
-        if (_state.Peers.Count == 0)
-            return;
-
-        foreach (var delta in deltas)
-        {
-            var bytes = ChangesSize.Of(delta);
-            foreach (var peer in _state.Peers.All.Where(peer => !peer.IsSuspect))
-            {
-                if (peer.Window.Reserve(bytes, step.Now) is var number and > 0)
-                {
-                    step.Send(peer.Id, new GossipMessage.Push(number, delta));
-                }
-            }
-        }
-    }
-
     private GossipViolation? OnPush(Peer peer, GossipMessage.Push push, GossipStep step)
     {
         var lacksEarlier = peer.Receipts.HasGapBefore(push.Number);
@@ -355,6 +337,8 @@ public sealed class GossipCore
             return;
         }
 
+        if (delivery.PushNumber > 0)
+            _state.InFlight.OnReceived(delivery.Changes, _state.Contexts.PositionOf(delivery.Changes.Replica)!.Value.Context, step.Now);
         _sync.ChangesReceived(delivery.Changes, step.Now);
         step.Emit(delivery);
     }

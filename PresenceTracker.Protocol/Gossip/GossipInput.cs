@@ -25,7 +25,11 @@ public abstract record GossipInput : IPartMessage
     public sealed record SeedsPending(int Unanswered) : GossipInput;
 
     /// <summary>A peer is up: it is new, or it has returned from down.</summary>
-    public sealed record PeerUp(NodeId Peer) : GossipInput;
+    public sealed record PeerUp(NodeId Peer) : GossipInput
+    {
+        /// <summary>Whether the peer's release knows <see cref="GossipMessage.PushFrame"/>.</summary>
+        internal bool AcceptsFrames { get; init; }
+    }
 
     /// <summary>A peer has become suspect. It gets no pushes until it is trusted again.</summary>
     public sealed record PeerSuspected(NodeId Peer) : GossipInput;
@@ -50,7 +54,14 @@ public abstract record GossipInput : IPartMessage
     public sealed record ContextMoved(ReplicaId Replica, PullPosition Position) : GossipInput;
 
     /// <summary>A shard has flushed its own writes, as deltas of at most one message each, oldest first.</summary>
-    public sealed record LocalChange(ImmutableArray<ReplicaChanges> Deltas) : GossipInput;
+    public sealed record LocalChange(ImmutableArray<ReplicaChanges> Deltas) : GossipInput
+    {
+        /// <summary>Whether the node has a backlog of work, so that the deltas may wait for the next frame.</summary>
+        internal bool IsNodeBusy { get; init; }
+    }
+
+    /// <summary>The node is no longer busy, so the deltas that wait for a frame are due.</summary>
+    internal sealed record BacklogHandled : GossipInput;
 
     /// <summary>A shard has finished with a push: it applied the push, knew it already, dropped it or found a gap.</summary>
     public sealed record PushHandled(NodeId From, ulong Number) : GossipInput;
@@ -103,14 +114,17 @@ public static class PeerInputs
     public static IEnumerable<GossipInput> Of(MembershipEffect effect) =>
         effect switch
         {
-            MembershipEffect.NodeLive(var record) => [new GossipInput.PeerUp(record.Node)],
+            MembershipEffect.NodeLive(var record) => [Up(record)],
             MembershipEffect.NodeSuspected(var node) => [new GossipInput.PeerSuspected(node)],
             MembershipEffect.NodeTrusted(var node) => [new GossipInput.PeerTrusted(node)],
             MembershipEffect.NodeDown(var node) => [new GossipInput.PeerGone(node)],
             MembershipEffect.NodeRemoved(var node, _) => [new GossipInput.PeerGone(node)],
-            MembershipEffect.NodeRenamed(var old, var record) => [new GossipInput.PeerGone(old), new GossipInput.PeerUp(record.Node)],
+            MembershipEffect.NodeRenamed(var old, var record) => [new GossipInput.PeerGone(old), Up(record)],
             MembershipEffect.SeedsContacted(var unanswered) => [new GossipInput.SeedsPending(unanswered.Length)],
             MembershipEffect.StateHashDiffers(var node) => [new GossipInput.StateHashDiffers(node)],
             _ => [],
         };
+
+    private static GossipInput.PeerUp Up(NodeRecord record) =>
+        new(record.Node) { AcceptsFrames = record.Release >= GossipMessage.PushFrame.FirstRelease };
 }

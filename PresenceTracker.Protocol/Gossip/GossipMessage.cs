@@ -14,10 +14,20 @@ public abstract record GossipMessage
 {
     private GossipMessage() { }
 
-    /// <summary>A change, sent immediately to every peer.</summary>
+    /// <summary>A change, sent to every peer unasked.</summary>
     /// <param name="Number">Counts the pushes from this node to that peer, from 1; acknowledged cumulatively.</param>
     /// <param name="Changes">The sender's latest operations.</param>
     public sealed record Push(ulong Number, ReplicaChanges Changes) : GossipMessage;
+
+    /// <summary>Several pushes in one message. The receiver handles them in order, as if each had come alone.</summary>
+    internal sealed record PushFrame(ImmutableArray<Push> Pushes) : GossipMessage
+    {
+        /// <summary>Earlier releases reject the message.</summary>
+        public const uint FirstRelease = 12;
+
+        /// <summary>One for each shard of the largest node.</summary>
+        public const int PushesMax = 256;
+    }
 
     /// <summary>Every push up to <paramref name="Number"/> was applied or lost. None is still queued at the acknowledging node.</summary>
     public sealed record PushAck(ulong Number) : GossipMessage;

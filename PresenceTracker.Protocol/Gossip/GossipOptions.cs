@@ -41,6 +41,9 @@ public sealed record GossipOptions
     /// </summary>
     public int PushBytesMax { get; init; } = 256 * 1024;
 
+    /// <summary>A frame is sent early when its deltas reach this estimated size. The default is the limit of one delta.</summary>
+    internal int FrameBytesMax { get; init; } = new Replication.PresenceSetOptions().MessageBytesMax;
+
     /// <summary>A peer gets no more pushes once an unacknowledged push is older than this: one protocol period of SWIM.</summary>
     public static readonly TimeSpan PushAgeMax = TimeSpan.FromSeconds(1);
 

@@ -16,6 +16,8 @@ internal sealed class GossipState(GossipOptions options, NodeId self, Prng prng)
 
     public ContextTable Contexts { get; } = new(options.ShardCount);
 
+    public PushesInFlight InFlight { get; } = new();
+
     public ReadDelay ReadDelay { get; } = new();
 
     public TokenSource Tokens { get; } = new();

@@ -20,6 +20,8 @@ internal sealed class PeerTable(Prng prng)
 
     public IEnumerable<Peer> All => _peers.Values;
 
+    public Peer this[int index] => _peers.GetValueAtIndex(index);
+
     public Peer? Get(NodeId id) => _peers.GetValueOrDefault(id);
 
     public void Add(Peer peer) => _peers.Add(peer.Id, peer);
@@ -35,6 +37,9 @@ internal sealed class PeerTable(Prng prng)
 internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens, ReadDelay readDelay)
 {
     public NodeId Id { get; } = id;
+
+    /// <inheritdoc cref="GossipInput.PeerUp.AcceptsFrames"/>
+    public bool AcceptsFrames { get; init; }
 
     public bool IsSuspect { get; set; }
 

@@ -66,6 +66,9 @@ internal sealed partial class EnricherCalls : IDisposable
         _meter.Gauge("presence.enricher.cached", () => _cache.Bytes, "By", "Memory used by cached IPresenceEnricher results.");
     }
 
+    /// <summary>Whether the application has an enricher.</summary>
+    public bool IsRegistered => _enricher is not null;
+
     public static EnricherCalls Create(IServiceProvider services) =>
         new(
             services.GetRequiredService<Tracker>(),
@@ -78,11 +81,6 @@ internal sealed partial class EnricherCalls : IDisposable
     /// <summary>Gets the fields of the changed keys. Keys that only leave use the cache, so a mass leave needs no lookup.</summary>
     public ValueTask<IReadOnlyDictionary<string, Meta>> FetchAsync(string topic, IEnumerable<PresenceEvent> changes)
     {
-        if (_enricher is null)
-        {
-            return new(NoFields);
-        }
-
         var byKey = changes.ToLookup(change => change.Presence.Key, change => change.Kind != PresenceEventKind.Left);
         return FetchAsync(topic, byKey.Select(key => key.Key), key => byKey[key].Contains(true));
     }

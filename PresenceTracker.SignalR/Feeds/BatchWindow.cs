@@ -4,70 +4,59 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
-/// Decides the minimum time between two batches of a topic, from its size and, while the node is busy, its rate of change. See decision 20
-/// in docs/internals/decisions.md. Not thread-safe.
+/// Decides when a topic's next batch is sent to clients. A topic has a window that grows with its size. On a busy node, the topics with
+/// shorter windows wait for one shared tick instead. See decision 20 in docs/internals/decisions.md. Thread-safe.
 /// </summary>
-internal sealed class BatchWindow(PresenceHubOptions options, ProcessLoad load)
+internal sealed class BatchWindow(PresenceHubOptions options, ProcessLoad load, TimeProvider clock)
 {
-    // The rate is measured over this many diffs, so that a short burst in a quiet topic is not delayed.
-    private const int SampleDiffs = 16;
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(50);
 
-    // A topic's shed updates are published together, so a short window collects them, and a quiet topic is not delayed.
-    private const int WindowsPerSheddingInterval = 16;
+    // The first change after this time without one is sent at once.
+    private static readonly TimeSpan QuietPeriod = 4 * Tick;
 
-    private static readonly TimeSpan RateWindowMax = TimeSpan.FromMilliseconds(50);
+    private readonly Lock _gate = new();
+    private TaskCompletionSource? _tick;
+    private ITimer? _timer;
 
-    // About the resolution of the system timer.
-    private static readonly TimeSpan RateWindowMin = TimeSpan.FromMilliseconds(2);
-
-    private TimeSpan _rateWindow;
-    private TimeSpan _sampleTime;
-    private int _sampleDiffs;
-
-    /// <summary>The window that the number of subscribers alone demands. Can be called from any thread.</summary>
+    /// <summary>The window that the number of subscribers demands.</summary>
     public TimeSpan ForSize(int subscribers) => Min(options.DiffWindowPerConnection * subscribers, options.DiffWindowMax);
 
-    public TimeSpan For(int subscribers)
+    /// <param name="idle">The time since the topic's previous batch.</param>
+    /// <param name="lastChanges">The number of changes in that batch.</param>
+    /// <returns>The next tick, or null if the topic follows its own window.</returns>
+    public Task? NextTick(int subscribers, TimeSpan idle, int lastChanges)
     {
-        var (forSize, forRate) = (ForSize(subscribers), Min(_rateWindow, options.DiffWindowMax));
-        if (subscribers == 0 || !options.HasDefaultDiffWindow)
-            return forSize;
+        var length = Min(Tick, options.DiffWindowMax);
+        if (subscribers == 0 || !options.HasDefaultDiffWindow || ForSize(subscribers) >= length)
+            return null;
 
-        var window = Max(forSize, Min(load.Latest.SheddingInterval / WindowsPerSheddingInterval, options.DiffWindowMax));
-        return forRate > window && load.IsBusy() ? forRate : window;
-    }
+        // A topic's shed updates arrive together, and the pause between them must not look like a quiet topic.
+        var quietPeriod = QuietPeriod + (lastChanges > 1 ? load.Latest.SheddingInterval : TimeSpan.Zero);
+        if (idle > quietPeriod || !load.IsBusy())
+            return null;
 
-    /// <summary>Call it for each batch. The window doubles while batches have several diffs, and is reset after a pause.</summary>
-    /// <param name="elapsed">The time since the previous batch.</param>
-    public void Record(int diffs, TimeSpan elapsed)
-    {
-        if (_rateWindow == TimeSpan.Zero)
-            Sample(diffs, elapsed);
-        else if (elapsed > 4 * RateWindowMax)
-            _rateWindow = TimeSpan.Zero;
-        else if (diffs > 1)
-            _rateWindow = Min(2 * _rateWindow, RateWindowMax);
-        else
+        lock (_gate)
         {
-            // The batch had only one diff, so stop batching. At the maximum window this can happen by chance, so halve it first.
-            _rateWindow = _rateWindow == RateWindowMax ? RateWindowMax / 2 : TimeSpan.Zero;
+            if (_tick is null)
+            {
+                // The topics continue in parallel on the thread pool, so that one with a slow enricher delays no other.
+                _tick = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                _timer ??= clock.CreateTimer(_ => EndTick(), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+                _timer.Change(length, Timeout.InfiniteTimeSpan);
+            }
+
+            return _tick.Task;
         }
     }
 
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
-    private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
-
-    // Starts batching if the maximum window would collect at least two diffs. The initial window is sized for four.
-    private void Sample(int diffs, TimeSpan elapsed)
+    private void EndTick()
     {
-        (_sampleDiffs, _sampleTime) = (_sampleDiffs + diffs, _sampleTime + elapsed);
-        if (_sampleDiffs < SampleDiffs)
-            return;
-
-        var meanInterval = _sampleTime / _sampleDiffs;
-        if (2 * meanInterval <= RateWindowMax)
-            _rateWindow = Max(RateWindowMin, Min(4 * meanInterval, RateWindowMax));
-        (_sampleDiffs, _sampleTime) = (0, TimeSpan.Zero);
+        lock (_gate)
+        {
+            _tick!.SetResult();
+            _tick = null;
+        }
     }
 }

@@ -7,7 +7,7 @@ namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
 /// This node's only subscription to a topic on behalf of clients. One loop gives each new <see cref="FeedSubscriber"/> a snapshot. Another
-/// delivers the changes in batches, about one per window: the <see cref="BatchWindow"/>, which counts only the subscribers that
+/// delivers the changes in batches, about one per window or tick of <see cref="BatchWindow"/>, which counts only the subscribers that
 /// accept a delay (<c>IsBatched</c>). The first change after a quiet period is delivered immediately. If a subscriber sends encoded
 /// presences (<c>NeedsPayloads</c>), the feed first calls the enricher: application code that adds fields to keys. Thread-safe.
 /// </summary>
@@ -21,7 +21,6 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
 
     private readonly MemberSet<FeedSubscriber> _subscribers = new();
     private readonly Channel<FeedSubscriber> _joining = Channel.CreateUnbounded<FeedSubscriber>(new() { SingleReader = true });
-    private readonly BatchWindow _window = new(feeds.Options, feeds.Tracker.Protection);
     private readonly CancellationTokenSource _end = new();
 
     private readonly SemaphoreSlim _deliveryLock = new(1, 1);
@@ -151,10 +150,15 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
         var reader = _subscription!.ReadAllAsync().GetAsyncEnumerator(_end.Token);
         var next = reader.MoveNextAsync().AsTask();
         List<TopicDiff> diffs = [];
-        for (long? sentAt = null; await next.ConfigureAwait(false); diffs = [])
+        var lastChanges = 0;
+        for (long? sentAt = null; await next.ConfigureAwait(false); diffs = new(capacity: 1))
         {
-            var window = _window.For(_batchedSubscribers);
-            if (DelayAsync(sentAt, 0.8 * window) is { IsCompleted: false } delay)
+            var window = feeds.Window.ForSize(_batchedSubscribers);
+            if (sentAt is { } last && feeds.Window.NextTick(_batchedSubscribers, Clock.GetElapsedTime(last), lastChanges) is { } tick)
+            {
+                await tick.ConfigureAwait(false);
+            }
+            else if (DelayAsync(sentAt, 0.8 * window) is { IsCompleted: false } delay)
             {
                 await delay.ConfigureAwait(false);
                 TakeAvailable();
@@ -163,17 +167,18 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
                 await Task.WhenAny(next, DelayAsync(sentAt, window)).ConfigureAwait(false);
             }
 
-            // A node's failure changes all topics at once, and each write holds a buffer until it is sent. So topics wait for each other.
+            // A tick or a node's failure affects all topics at once, and each write holds a buffer until it is sent. So topics take turns.
             if (feeds.Tracker.Protection.Latest.Heap != HeapState.HasRoom)
                 await feeds.Tracker.Protection.LowPriority.YieldAsync().ConfigureAwait(false);
+            else if (feeds.Tracker.Load.HasWriteBacklog)
+                await feeds.Tracker.Load.Writers.YieldAsync().ConfigureAwait(false);
 
             var now = Clock.GetTimestamp();
             await _deliveryLock.WaitAsync(_end.Token).ConfigureAwait(false);
             try
             {
                 TakeAvailable();
-                _window.Record(diffs.Count, Clock.GetElapsedTime(sentAt ?? now, now));
-                sentAt = now;
+                (sentAt, lastChanges) = (now, diffs.Sum(static diff => diff.Events.Length));
                 await DeliverBatchAsync(diffs).ConfigureAwait(false);
             }
             finally
@@ -196,8 +201,9 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
     {
         CountRemoteUpdates(diffs);
         var batch = new FeedBatch(View, diffs, _snapshotsAhead, Metrics);
-        _snapshotsAhead.RemoveAll(snapshot => snapshot.Version <= batch.After.Version);
-        if (Array.Exists(_subscribers.All, subscriber => subscriber.NeedsPayloads))
+        if (_snapshotsAhead.Count > 0)
+            _snapshotsAhead.RemoveAll(snapshot => snapshot.Version <= batch.After.Version);
+        if (feeds.Enricher.IsRegistered && Array.Exists(_subscribers.All, subscriber => subscriber.NeedsPayloads))
             batch.Fields = await feeds.Enricher.FetchAsync(topic, batch.Events).ConfigureAwait(false);
         _viewBeforeBatch = View;
         _view = batch.After;
@@ -228,7 +234,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
         {
             // Wait for more subscribers to share the encoded state with.
             if (_joining.Reader.TryPeek(out var first) && first.NeedsPayloads)
-                await DelayAsync(sentAt, _window.ForSize(_batchedSubscribers) / SnapshotsPerWindow).ConfigureAwait(false);
+                await DelayAsync(sentAt, feeds.Window.ForSize(_batchedSubscribers) / SnapshotsPerWindow).ConfigureAwait(false);
             await _deliveryLock.WaitAsync(_end.Token).ConfigureAwait(false);
             try
             {

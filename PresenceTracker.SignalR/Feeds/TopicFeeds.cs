@@ -20,6 +20,7 @@ internal sealed partial class TopicFeeds : IDisposable
     public TopicFeeds(Tracker tracker, EnricherCalls enricher, PresenceHubOptions options, BytePool pool, ILogger<TopicFeeds> logger)
     {
         (Tracker, Enricher, Options, Pool, _logger) = (tracker, enricher, options, pool, logger);
+        Window = new BatchWindow(options, tracker.Load, tracker.SystemClock);
         _index = new(options.SortBy, options.GroupBy, Collation.Find(options.SortCulture)!.Value);
         Metrics = new FeedMetrics(
             tracker.Self.Address,
@@ -31,7 +32,7 @@ internal sealed partial class TopicFeeds : IDisposable
             {
                 FollowAsync = FollowAsync,
                 CountInterval = options.CountInterval,
-                PauseAfter = new BatchWindow(options, tracker.Protection).ForSize,
+                PauseAfter = Window.ForSize,
                 EnrichAsync = enricher.FetchAsync,
                 OnTooManyGroups = OnTooManyGroups,
             }
@@ -46,6 +47,8 @@ internal sealed partial class TopicFeeds : IDisposable
 
     /// <inheritdoc cref="SendBudget.Presence"/>
     public BytePool Pool { get; }
+
+    public BatchWindow Window { get; }
 
     public FeedMetrics Metrics { get; }
 

@@ -48,6 +48,11 @@ internal sealed class MessageChecker : Checker
                 Require(ChangesSize.Of(push.Changes), limit, push);
                 Push(node, to, push);
                 break;
+            case GossipMessage.PushFrame frame:
+                Require(frame.Pushes.Sum(push => ChangesSize.Of(push.Changes)), limit, frame);
+                foreach (var push in frame.Pushes)
+                    Push(node, to, push);
+                break;
             case GossipMessage.PullReply { Changes: { } changes } reply:
                 Require(ChangesSize.Of(changes), limit, reply);
                 break;

@@ -39,6 +39,7 @@ internal static class MessageSize
         + message switch
         {
             GossipMessage.Push push => NumberBytes + ChangesSize.Of(push.Changes),
+            GossipMessage.PushFrame frame => frame.Pushes.Sum(push => FieldBytes + NumberBytes + ChangesSize.Of(push.Changes)),
             GossipMessage.PushAck => NumberBytes,
             GossipMessage.DigestRoot => HashBytes + 1 + NumberBytes + (2 * FlagBytes),
             GossipMessage.DigestEqual equal => (3 * FlagBytes) + (equal.Root == 0 ? 0 : HashBytes + 1),

@@ -25,10 +25,13 @@ internal sealed record GossipEnvelope(SimulatedNode From, NodeId Sender, GossipM
     public override Envelope Copy() =>
         Message switch
         {
-            GossipMessage.Push push => this with { Message = push with { Changes = Copy(push.Changes) } },
+            GossipMessage.Push push => this with { Message = Copy(push) },
+            GossipMessage.PushFrame frame => this with { Message = new GossipMessage.PushFrame([.. frame.Pushes.Select(Copy)]) },
             GossipMessage.PullReply { Changes: { } changes } reply => this with { Message = reply with { Changes = Copy(changes) } },
             _ => this,
         };
+
+    private static GossipMessage.Push Copy(GossipMessage.Push push) => push with { Changes = Copy(push.Changes) };
 
     private static ReplicaChanges Copy(ReplicaChanges changes) => changes with { Entries = [.. changes.Entries.Select(Copy)] };
 

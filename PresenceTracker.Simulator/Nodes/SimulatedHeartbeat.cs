@@ -5,6 +5,9 @@ internal sealed class SimulatedHeartbeat(SimulatedNode node, NodeId self, Prng p
 {
     private readonly HeartbeatPart _part = new(node.Options.Gossip, self, prng);
 
+    // A generator of its own leaves the other draws of a seed as they are.
+    private readonly Prng _load = new(node.Options.Seed ^ node.ProcessId);
+
     public override void Tell(Part part, object message)
     {
         if (message is GossipEffect.BecameSynced { Alone: false } && !Node.IsReady)
@@ -18,6 +21,8 @@ internal sealed class SimulatedHeartbeat(SimulatedNode node, NodeId self, Prng p
         {
             case GossipEffect.SendMessage(var to, var message):
                 Node.Cluster.Check(checker => checker.GossipSent(Node, to, message));
+                if (message is GossipMessage.PushFrame)
+                    Node.Cluster.Coverage.Add("push frame");
                 Node.Cluster.Network.Send(Node, to.Address, new GossipEnvelope(Node, _part.Self, message));
                 break;
             case GossipEffect.ReportViolation(var violation, _):
@@ -35,6 +40,14 @@ internal sealed class SimulatedHeartbeat(SimulatedNode node, NodeId self, Prng p
     protected override void Receive(object message)
     {
         message = message is GossipEnvelope envelope ? new GossipInput.MessageReceived(envelope.Sender, envelope.Message) : message;
+        if (message is GossipInput.LocalChange change && _load.Chance(Node.Options.BusyShare))
+        {
+            // A blocked thread pool never reports the end of its backlog.
+            message = change with { IsNodeBusy = true };
+            if (_load.Chance(0.5))
+                Schedule(new GossipInput.BacklogHandled(), _load.Between(TimeSpan.Zero, 2 * PushSender.FrameInterval));
+        }
+
         if (message is GossipInput input)
             Node.Cluster.Check(checker => checker.GossipReceiving(Node, input));
         _part.Receive(message, this);

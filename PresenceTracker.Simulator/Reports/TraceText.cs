@@ -55,6 +55,7 @@ internal static class TraceText
         message switch
         {
             GossipMessage.Push push => $"Push {push.Number} {push.Changes}",
+            GossipMessage.PushFrame frame => $"PushFrame {string.Join("; ", frame.Pushes.Select(push => Of(push)))}",
             GossipMessage.PullReply reply =>
                 $"PullReply {reply.Token} {(reply.Changes is { } changes ? changes.ToString() : $"nothing of {reply.Replica}")}{(reply.Last ? ", last" : "")}",
             GossipMessage.DigestContexts contexts =>

@@ -74,6 +74,7 @@ internal sealed class WireTargets : IDisposable
         message switch
         {
             _ when message == typeof(GossipMessage.Push)
+                    || message == typeof(GossipMessage.PushFrame)
                     || message == typeof(GossipMessage.PullReply)
                     || message == typeof(ClientMessage.News)
                     || message == typeof(HandoverMessage.Offer)

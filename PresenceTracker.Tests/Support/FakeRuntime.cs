@@ -15,6 +15,9 @@ internal sealed class FakeRuntime(TimeProvider clock) : IRuntimeSensor
 
     public Action<IThreadPoolWorkItem>? OnEnqueued { get; set; }
 
+    /// <summary>Receives the work items that measure whether the node is busy. By default they do not wait.</summary>
+    public Action<IThreadPoolWorkItem> OnBusyProbe { get; set; } = probe => probe.Execute();
+
     public bool UsesDynamicPgo { get; set; }
 
     public int HeapCount { get; set; } = 1;
@@ -27,7 +30,11 @@ internal sealed class FakeRuntime(TimeProvider clock) : IRuntimeSensor
 
     public long LastFullCollection { get; private set; }
 
-    public bool HasQueuedWork => ReadDelay > TimeSpan.Zero;
+    public long QueuedWork
+    {
+        get => Math.Max(field, ReadDelay > TimeSpan.Zero ? 1 : 0);
+        set;
+    }
 
     public long RetainedBytes => LiveBytes + GarbageBytes;
 
@@ -46,7 +53,7 @@ internal sealed class FakeRuntime(TimeProvider clock) : IRuntimeSensor
         }
     }
 
-    public void Enqueue(IThreadPoolWorkItem item) => OnEnqueued?.Invoke(item);
+    public void Enqueue(IThreadPoolWorkItem item) => (item is BusyScore ? OnBusyProbe : OnEnqueued)?.Invoke(item);
 
     public void ProbeSocketRead(Action completed)
     {

@@ -159,16 +159,25 @@ public sealed class OverloadTests : VirtualNodesTest
     }
 
     [Fact]
-    public async Task A_slow_node_batches_a_small_room_for_250_ms()
+    public async Task A_busy_node_batches_a_small_room_for_50_ms()
     {
-        var app = await StartSlowAsync();
+        var app = await StartAsync();
         var screen = await WatchAsync(app);
+        var probes = new ConcurrentQueue<IThreadPoolWorkItem>();
+        Runtime.OnBusyProbe = probes.Enqueue;
+        while (!Runtime.Load.IsBusy())
+        {
+            await Time.AdvanceAsync(Seconds(0.1));
+            Assert.True(probes.TryDequeue(out var probe));
+            probe.Execute();
+        }
+
         await app.Tracker.TrackAsync(Room, "ann", LongLease).InTime();
         Assert.Equal(TimeSpan.Zero, await Time.UntilAsync(() => screen.Shows("ann")));
 
         await app.Tracker.TrackAsync(Room, "bob", LongLease).InTime();
 
-        Assert.Equal(Seconds(0.25), await Time.UntilAsync(() => screen.Shows("bob")));
+        Assert.Equal(Seconds(0.05), await Time.UntilAsync(() => screen.Shows("bob")));
     }
 
     [Fact]
@@ -300,6 +309,43 @@ public sealed class OverloadTests : VirtualNodesTest
         }
     }
 
+    [Theory]
+    [InlineData("auto", 1)]
+    [InlineData("5ms", 0)]
+    public async Task A_node_with_a_backlog_sends_one_frame_for_all_topics_unless_the_flush_window_was_set(string window, int frames)
+    {
+        var peer = await StartAppAsync();
+        var node = await Runtime.UseAsync(() =>
+            Task.FromResult(StartNode(options => options.Seeds.Add(peer.Tracker.Self.Address), $"presence.flush-window = {window}").Tracker)
+        );
+        await Time.RunAsync(node.Ready);
+        await Time.AdvanceAsync(Seconds(5));
+        using var metrics = new MeterProbe(node.Self.Address);
+        (Runtime.OnEnqueued, Runtime.QueuedWork) = (_ => { }, 5);
+
+        for (var room = 0; room < 20; room++)
+            await node.TrackAsync($"room:{room}", "ann", LongLease);
+
+        Assert.InRange(await Time.UntilAsync(() => peer.Tracker.GetByKey("ann").Count() == 20), TimeSpan.Zero, Seconds(0.05));
+        Assert.Equal(frames, metrics.Read("presence.gossip.sent", "kind=PushFrame"));
+    }
+
+    [Fact]
+    public async Task A_topic_waits_for_its_turn_to_write_while_the_pool_has_a_long_queue()
+    {
+        var app = await StartAsync();
+        var screen = await WatchAsync(app);
+        var queued = new ConcurrentQueue<IThreadPoolWorkItem>();
+        (Runtime.OnEnqueued, Runtime.QueuedWork) = (queued.Enqueue, 1_000_000);
+
+        await app.Tracker.TrackAsync(Room, "ann", LongLease);
+        await Time.UntilAsync(() => queued.Contains(Runtime.Load.Writers));
+        Assert.Empty(screen.RefsOf("ann"));
+
+        ((IThreadPoolWorkItem)Runtime.Load.Writers).Execute();
+        await Time.UntilAsync(() => screen.RefsOf("ann").Any());
+    }
+
     [Fact]
     public async Task A_stall_extends_no_deadline_of_a_node_with_a_fake_clock()
     {
@@ -349,7 +395,7 @@ public sealed class OverloadTests : VirtualNodesTest
 
         // The updates of other clients.
         Runtime.Load.Sampled += _ => Runtime.Load.Updates.Count(250);
-        await Time.AdvanceAsync(Seconds(2));
+        await Time.UntilAsync(() => Runtime.Load.Latest.SheddingInterval == Seconds(4));
         return app;
     }
 

@@ -3,6 +3,7 @@ using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol.Collections;
 using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Node;
+using PresenceTracker.Threading;
 using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
@@ -18,6 +19,8 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerAct
     // Tracks which peers accept the brief encoding, in which a hash replaces the node id of the sender.
     private readonly KnownSenders _senders = PresenceSerializer.Of((ExtendedActorSystem)Context.System).Senders;
 
+    private bool _hasBacklog;
+
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -27,6 +30,13 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerAct
                 Runtime.Metrics.GossipReceived(envelope.From, envelope.Message);
                 _senders.OnReceived(envelope);
                 message = new GossipInput.MessageReceived(envelope.From, envelope.Message);
+                break;
+            case GossipInput.LocalChange change when Runtime.Settings.FixedFlushWindow is null && (_hasBacklog || Runtime.Load.HasBacklog):
+                WatchBacklog();
+                message = change with { IsNodeBusy = true };
+                break;
+            case GossipInput.BacklogHandled:
+                _hasBacklog = false;
                 break;
             case MembershipEffect.IncarnationRaised:
                 _senders.OnSelfIdChanged();
@@ -63,6 +73,16 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerAct
                 base.Execute(effect);
                 break;
         }
+    }
+
+    private void WatchBacklog()
+    {
+        if (_hasBacklog)
+            return;
+
+        _hasBacklog = true;
+        var self = Self;
+        Runtime.Load.Backlog.WhenHandled(() => LentThread.Tell(self, new GossipInput.BacklogHandled()));
     }
 
     private static GossipOptions OptionsOf(PresenceSettings settings) =>

@@ -23,7 +23,7 @@ internal sealed class ShardCall<T>(ImmutableArray<WriteOperation> operations, Fu
     {
         _stopRegistration = runtime.WhenTerminated(fault => _answer.TrySetException(fault));
         if (!runtime.Terminated.IsCompleted)
-            Tell(shard, mayLendThread);
+            Tell(shard, runtime, mayLendThread);
         return _answer.Task;
     }
 
@@ -44,10 +44,16 @@ internal sealed class ShardCall<T>(ImmutableArray<WriteOperation> operations, Fu
     }
 
     // A single update from a connection runs the shard actor on the caller's thread (see LentThread), which would otherwise only wait.
-    // Other calls do not, because a caller that starts many calls at once wants all shards to work in parallel.
-    private void Tell(IActorRef shard, bool mayLendThread)
+    // Other calls do not, because a caller that starts many calls at once wants all shards to work in parallel. Neither does an update on a
+    // busy node, so that the shard can handle several as one batch.
+    private void Tell(IActorRef shard, NodeRuntime runtime, bool mayLendThread)
     {
-        if (mayLendThread && Operations is [WriteOperation.Update { Id: var id }] && Owner.ConnectionOwner.IsId(id.Owner))
+        if (
+            mayLendThread
+            && Operations is [WriteOperation.Update { Id: var id }]
+            && Owner.ConnectionOwner.IsId(id.Owner)
+            && !runtime.Load.IsBusy()
+        )
             LentThread.Tell(shard, this);
         else
             shard.Tell(this, ActorRefs.NoSender);

@@ -12,6 +12,9 @@ internal sealed class BusyScore : IThreadPoolWorkItem
     private const int ProbeScoreMax = 4;
 
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(5);
+
+    // A probe wakes two threads, which costs as much as an update. So they are rare while the last ones were quick.
+    private static readonly TimeSpan IdleProbeInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan SlowDelay = TimeSpan.FromMilliseconds(1);
 
     // Batching shortens the delay. With one threshold, a node near saturation would keep switching it off again.
@@ -23,7 +26,7 @@ internal sealed class BusyScore : IThreadPoolWorkItem
     private readonly ITimer _timer;
     private readonly Lock _gate = new();
     private TimeSpan _queuedAt;
-    private TimeSpan _finishedAt;
+    private TimeSpan _finishedAt = -BusyMin;
     private TimeSpan _busyUntil;
     private bool _isProbing;
     private int _score;
@@ -50,7 +53,7 @@ internal sealed class BusyScore : IThreadPoolWorkItem
         lock (_gate)
         {
             var now = Now;
-            if (!_isProbing)
+            if (!_isProbing && (_score > 0 || now < _busyUntil || now - _finishedAt >= IdleProbeInterval))
             {
                 // The caller is about to deliver a batch. On one core, a probe that was queued now would only measure that.
                 _timer.Change(ProbeInterval, Timeout.InfiniteTimeSpan);

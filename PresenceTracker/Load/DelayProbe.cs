@@ -47,7 +47,7 @@ internal sealed class DelayProbe(TimeProvider clock, IRuntimeSensor sensor, Time
             return delay;
 
         // A probe would wake a thread of an idle process.
-        _startedAt = sensor.HasQueuedWork ? now : null;
+        _startedAt = sensor.QueuedWork > 0 ? now : null;
         if (_startedAt is not null)
         {
             Volatile.Write(ref _finishedAt, Running);

@@ -3,7 +3,8 @@ namespace PresenceTracker.Load;
 /// <summary>What <see cref="ProcessLoad"/> needs from the .NET runtime. No member waits for the thread pool.</summary>
 internal interface IRuntimeSensor
 {
-    bool HasQueuedWork { get; }
+    /// <summary>The number of work items that wait for a pool thread.</summary>
+    long QueuedWork { get; }
 
     /// <summary>Whether the JIT compiler instruments hot methods. A process that is short of CPU runs that slow code for minutes.</summary>
     bool UsesDynamicPgo { get; }

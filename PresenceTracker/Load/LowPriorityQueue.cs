@@ -4,11 +4,9 @@ namespace PresenceTracker.Load;
 /// Resumes its callers one at a time, each behind all other work of the thread pool. They get the CPU time that is left, and the pool's
 /// own queue stays short. It holds at most one caller for each connection and topic. Thread-safe.
 /// </summary>
-internal sealed class LowPriorityQueue(TimeProvider clock, IRuntimeSensor sensor) : IThreadPoolWorkItem
+/// <param name="waitMax">Callers that have waited this long resume together.</param>
+internal sealed class LowPriorityQueue(TimeProvider clock, IRuntimeSensor sensor, TimeSpan waitMax) : IThreadPoolWorkItem
 {
-    // Other work may leave no CPU time, and a caller's next message may be a leave.
-    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(4);
-
     private readonly Queue<(TaskCompletionSource Caller, long Since)> _waiting = [];
 
     /// <summary>How long the first caller has waited.</summary>
@@ -39,7 +37,7 @@ internal sealed class LowPriorityQueue(TimeProvider clock, IRuntimeSensor sensor
         lock (_waiting)
         {
             do _waiting.Dequeue().Caller.SetResult();
-            while (Delay >= WaitMax);
+            while (Delay >= waitMax);
 
             if (_waiting.Count > 0)
                 sensor.Enqueue(this);

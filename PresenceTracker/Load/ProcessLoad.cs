@@ -16,6 +16,15 @@ internal sealed class ProcessLoad
     // A hub connection with one subscription, as measured by FullNodeTests.
     private const int ConnectionBytes = 28 * 1024;
 
+    // An update queues its reply, and the delivery of its diff to a few subscriptions.
+    private const int OwnWorkItemsMax = 4;
+
+    // Each write to a hub client holds a buffer of 4 KB until it is sent, and .NET's array pool keeps only 32 of those for each CPU.
+    private const int WritesPerCpuMax = 16;
+
+    // Other work may leave no CPU time, and a caller's next message may be a leave.
+    private static readonly TimeSpan LowPriorityWaitMax = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan WriterWaitMax = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SampleInterval = TimeSpan.FromMilliseconds(250);
     private static readonly Lock SharedGate = new();
@@ -41,7 +50,7 @@ internal sealed class ProcessLoad
     {
         (_clock, _sensor) = (clock, sensor);
         (_probe, _busy, _heap) = (new(clock, sensor, SampleInterval), new(clock, sensor.Enqueue), new(sensor));
-        LowPriority = new(clock, sensor);
+        (LowPriority, Writers, Backlog) = (new(clock, sensor, LowPriorityWaitMax), new(clock, sensor, WriterWaitMax), new(clock, sensor));
         _timer = sampler?.CreateTimer(_ => Sample(), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
@@ -92,6 +101,11 @@ internal sealed class ProcessLoad
     /// <summary>For the reads of a connection with shed updates or a backlog of messages, and for the diffs of a full node.</summary>
     public LowPriorityQueue LowPriority { get; }
 
+    /// <summary>Lets the writes of one topic reach their sockets before the next topic begins, so that it reuses their buffers.</summary>
+    public LowPriorityQueue Writers { get; }
+
+    public BacklogWatch Backlog { get; }
+
     /// <summary>Counts the updates and messages that this node's clients send, and the updates that reach them from peers.</summary>
     public UpdateRate Updates { get; } = new();
 
@@ -102,15 +116,21 @@ internal sealed class ProcessLoad
     public long HeapLimit => _sensor.HeapLimit;
 
     /// <summary>The earliest sign of load: whether any work is waiting for a thread right now.</summary>
-    public bool HasQueuedWork => _sensor.HasQueuedWork;
+    public bool HasQueuedWork => _sensor.QueuedWork > 0;
+
+    /// <summary>Whether more work is waiting right now than a single update causes.</summary>
+    public bool HasBacklog => _timer is not null && _sensor.QueuedWork > OwnWorkItemsMax;
+
+    /// <summary>Whether so much work is waiting that a topic should write to its clients through <see cref="Writers"/>.</summary>
+    public bool HasWriteBacklog => _timer is not null && _sensor.QueuedWork > WritesPerCpuMax * Environment.ProcessorCount;
 
     private bool IsRoomUncertain => _latest.Heap == HeapState.HasRoom ? _heap.HasOutgrownSample : _latest.NeedsCollection;
 
-    /// <summary>Returns a load that never reports a stall or overload.</summary>
+    /// <summary>Returns a load that is never busy, stalled or overloaded.</summary>
     public static ProcessLoad Unsampled(TimeProvider clock) => new(clock, sampler: null, new RuntimeSensor());
 
     /// <inheritdoc cref="BusyScore.IsBusy"/>
-    public bool IsBusy() => _busy.IsBusy();
+    public bool IsBusy() => _timer is not null && _busy.IsBusy();
 
     /// <summary>Counts the memory of an admitted connection as ours. Dispose the result once, when the connection has ended.</summary>
     public IDisposable CountConnection()
@@ -170,7 +190,7 @@ internal sealed class ProcessLoad
 
             // Paused connections prolong shedding. The diffs of a full node wait in the same queue, and must not start it.
             var paused = _latest.SheddingInterval > TimeSpan.Zero ? LowPriority.Delay : TimeSpan.Zero;
-            _shedding.Record(paused > delay ? paused : delay, now);
+            _shedding.Record(delay, paused, now);
             var interval = Updates.Sample(delay, now) ? _shedding.Interval : TimeSpan.Zero;
             _latest = new(delay, _readDelay.Allowance(now), interval, _shedding.IsSustained, _heap.Sample(EstimateOwnBytes(), now))
             {

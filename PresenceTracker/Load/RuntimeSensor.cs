@@ -9,7 +9,7 @@ internal sealed class RuntimeSensor : IRuntimeSensor
     private readonly byte[] _buffer = new byte[1];
     private (Stream Reader, Stream Writer)? _pipe;
 
-    public bool HasQueuedWork => ThreadPool.PendingWorkItemCount > 0;
+    public long QueuedWork => ThreadPool.PendingWorkItemCount;
 
     public bool UsesDynamicPgo => IsOn("TieredCompilation") && IsOn("TieredPGO");
 

@@ -3,44 +3,72 @@ using PresenceTracker.Protocol.Time;
 namespace PresenceTracker.Load;
 
 /// <summary>
-/// Decides how rarely a frequently changing meta is published. The interval doubles while work waits too long, and shrinks far more
-/// slowly, because the load returns with it. Not thread-safe.
+/// Decides how rarely a frequently changing meta is published. It seeks the shortest interval that the node can sustain: each sample
+/// changes the interval in proportion to how far the waits are from their targets. See decision 34. Not thread-safe.
 /// </summary>
 internal sealed class SheddingLevel
 {
-    // Level 2 is the first that sheds, so that one garbage collection does not. Level 6 is an interval of 4 s.
-    private const int LevelMin = 2;
-    private const int LevelMax = 6;
-    private const double StepDown = 1.0 / 32;
-    private const double StepDownWhileIdle = 1.0 / 4;
+    // One sample changes the interval by at most these factors, so that a single pause does not raise it to seconds.
+    private const double ShrinkMax = 5.0 / 6;
+    private const double GrowthMax = 1.5;
+    private const double Gain = 0.25;
+
+    // Shedding begins with the second slow sample, so that one garbage collection does not start it. It ends after 8 s at the shortest
+    // interval without one, or sooner on an idle node, because the load returns as soon as it ends.
+    private const double PressureMax = 2;
+    private const double Relief = 1.0 / 32;
+    private const double ReliefWhileIdle = 1.0 / 4;
     private const int IdleSamplesMin = 8;
 
-    private static readonly TimeSpan IntervalMin = TimeSpan.FromMilliseconds(250);
+    // The interval has few values, so that it rarely changes, and nodes under the same load publish a topic's updates together.
+    private static readonly int[] IntervalsMs = [250, 375, 500, 750, 1_000, 1_500, 2_000, 3_000, 4_000];
+
     private static readonly TimeSpan SlowDelay = TimeSpan.FromMilliseconds(150);
     private static readonly TimeSpan IdleDelay = TimeSpan.FromMilliseconds(20);
+
+    // Only the busy clients themselves notice this wait, and it lets the node merge their calls.
+    private static readonly TimeSpan PausedTarget = TimeSpan.FromMilliseconds(300);
 
     // Longer than the shedding after a short burst, such as the start of the process.
     private static readonly TimeSpan SustainedAfter = TimeSpan.FromSeconds(10);
 
-    private double _level;
+    private double _pressure;
+    private double _wantedMs = IntervalsMs[0];
     private int _idleSamples;
     private MonotonicTime _notSheddingAt;
 
-    /// <summary>Zero, or 250 ms times a power of two, so that the intervals of different nodes end together.</summary>
-    public TimeSpan Interval => (int)Math.Ceiling(_level) - LevelMin is >= 0 and var doublings ? IntervalMin * (1 << doublings) : default;
+    /// <summary>Zero, or 250 ms to 4 s.</summary>
+    public TimeSpan Interval { get; private set; }
 
     /// <summary>Whether work has still waited too long ten seconds after the interval rose. Ends when that is zero again.</summary>
     public bool IsSustained { get; private set; }
 
-    public void Record(TimeSpan delay, MonotonicTime now)
+    /// <param name="delay">How long any work waits for the thread pool.</param>
+    /// <param name="paused">How long the connections whose updates are shed wait to be read.</param>
+    public void Record(TimeSpan delay, TimeSpan paused, MonotonicTime now)
     {
         if (Interval == TimeSpan.Zero)
             _notSheddingAt = now;
 
-        var isSlow = delay > SlowDelay;
-        _idleSamples = delay < IdleDelay ? Math.Min(_idleSamples + 1, IdleSamplesMin) : 0;
-        var stepDown = _idleSamples == IdleSamplesMin ? StepDownWhileIdle : StepDown;
-        _level = Math.Clamp(_level + (isSlow ? 1 : -stepDown), 0, LevelMax);
+        var longest = paused > delay ? paused : delay;
+        var isSlow = longest > SlowDelay;
+        _idleSamples = longest < IdleDelay ? Math.Min(_idleSamples + 1, IdleSamplesMin) : 0;
+        var load = Math.Max(delay / SlowDelay, paused / PausedTarget);
+        _wantedMs = Math.Clamp(_wantedMs * Math.Clamp(1 + (Gain * (load - 1)), ShrinkMax, GrowthMax), IntervalsMs[0], IntervalsMs[^1]);
+
+        // Short waits at a long interval only show that shedding works.
+        var relief = _idleSamples == IdleSamplesMin ? ReliefWhileIdle : Relief;
+        _pressure = Math.Clamp(
+            _pressure
+                + (
+                    isSlow ? 1
+                    : _wantedMs > IntervalsMs[0] ? 0
+                    : -relief
+                ),
+            0,
+            PressureMax
+        );
+        Interval = _pressure > 1 ? TimeSpan.FromMilliseconds(IntervalsMs.MinBy(ms => Math.Abs(ms - _wantedMs))) : TimeSpan.Zero;
         IsSustained = Interval > TimeSpan.Zero && (IsSustained || (isSlow && now - _notSheddingAt >= SustainedAfter));
     }
 }

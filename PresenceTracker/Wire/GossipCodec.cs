@@ -16,6 +16,7 @@ internal static class GossipCodec
     public static MessageKind[] Kinds =>
         [
             Kind("gp", DecodePush),
+            Kind("gf", DecodeFrame),
             Kind("ga", (in fields, _) => new PushAck(fields.Number(Schema.PushAck.NumberFieldNumber))),
             Kind("gr", (in fields, _) => DecodeDigestRoot(fields), Schema.DigestRoot.TakesBriefFieldNumber),
             Kind("ge", (in fields, _) => DecodeDigestEqual(fields), Schema.DigestEqual.TakesBriefFieldNumber),
@@ -28,12 +29,8 @@ internal static class GossipCodec
     public static IMessage Encode(GossipEnvelope envelope) =>
         envelope.Message switch
         {
-            Push push => new Schema.Push
-            {
-                Number = push.Number,
-                Replica = NamesCodec.Encode(push.Changes.Replica, envelope.From),
-                Dots = ChangesCodec.Encode(push.Changes, envelope.AcceptsBriefEncoding),
-            },
+            Push push => Encode(push, envelope),
+            PushFrame frame => new Schema.PushFrame { Pushes = { frame.Pushes.Select(push => Encode(push, envelope)) } },
             PushAck ack => new Schema.PushAck { Number = ack.Number },
             DigestRoot root => new Schema.DigestRoot
             {
@@ -82,6 +79,11 @@ internal static class GossipCodec
         return new Push(number, ChangesCodec.Decode(fields.Bytes(Schema.Push.DotsFieldNumber), replica));
     }
 
+    private static PushFrame DecodeFrame(in FieldIndex fields, NodeId from) =>
+        fields.Has(Schema.PushFrame.PushesFieldNumber)
+            ? new(fields.All(Schema.PushFrame.PushesFieldNumber, PushFrame.PushesMax, (in push) => DecodePush(push, from)))
+            : throw NamesCodec.Missing("a frame", "push");
+
     private static DigestRoot DecodeDigestRoot(in FieldIndex fields) =>
         new(
             fields.Fixed64(Schema.DigestRoot.RootFieldNumber),
@@ -115,6 +117,14 @@ internal static class GossipCodec
             : null;
         return new(fields.Number(Schema.PullReply.TokenFieldNumber), replica, changes, fields.Flag(Schema.PullReply.LastFieldNumber));
     }
+
+    private static Schema.Push Encode(Push push, GossipEnvelope envelope) =>
+        new()
+        {
+            Number = push.Number,
+            Replica = NamesCodec.Encode(push.Changes.Replica, envelope.From),
+            Dots = ChangesCodec.Encode(push.Changes, envelope.AcceptsBriefEncoding),
+        };
 
     private static Schema.PullReply Encode(PullReply reply, GossipEnvelope envelope)
     {

@@ -38,12 +38,35 @@ public sealed class ProcessLoadTests
     public void A_short_peak_sheds_updates_without_a_warning()
     {
         Run(seconds: 3, delay: 0.2);
-        Assert.Equal(4, Latest.SheddingInterval.TotalSeconds);
+        Assert.Equal(0.5, Latest.SheddingInterval.TotalSeconds);
 
         Run(seconds: 8);
 
         Assert.Equal(LoadSample.Idle, Latest);
         Assert.DoesNotContain(_samples, sample => sample.IsOverloaded);
+    }
+
+    [Fact]
+    public void The_end_of_a_backlog_is_reported_when_the_pool_has_no_other_work_or_after_a_second()
+    {
+        Queue<IThreadPoolWorkItem> pool = [];
+        (_runtime.OnEnqueued, _runtime.QueuedWork) = (pool.Enqueue, 5);
+        var reports = 0;
+        Assert.True(_runtime.Load.HasBacklog);
+        _runtime.Load.Backlog.WhenHandled(() => reports++);
+        _runtime.Load.Backlog.WhenHandled(() => reports++);
+
+        pool.Dequeue().Execute();
+        Assert.Equal((0, 1), (reports, pool.Count));
+        _runtime.QueuedWork = 0;
+        pool.Dequeue().Execute();
+        Assert.Equal((2, 0), (reports, pool.Count));
+
+        _runtime.QueuedWork = 5;
+        _runtime.Load.Backlog.WhenHandled(() => reports++);
+        _time.Advance(TimeSpan.FromSeconds(1));
+        pool.Dequeue().Execute();
+        Assert.Equal((3, 0), (reports, pool.Count));
     }
 
     [Fact]

@@ -82,6 +82,13 @@ public sealed class HostileBytesTests : IDisposable
     }
 
     [Fact]
+    public void A_frame_has_1_to_256_pushes()
+    {
+        Assert.Contains("a frame", Refusal("gf", Frame(pushes: 0)));
+        Assert.Equal("more than 256 of one field", Refusal("gf", Frame(pushes: 257)));
+    }
+
+    [Fact]
     public void The_maximum_number_of_entries_stays_within_the_budget_per_presence()
     {
         var dots = new Schema.Dots { ToStep = 10_000 };
@@ -222,6 +229,24 @@ public sealed class HostileBytesTests : IDisposable
     }
 
     internal static Schema.Node Alpha() => NamesCodec.Encode(new NodeId("alpha:4053", new Incarnation(1, 2)));
+
+    private static byte[] Frame(int pushes) =>
+        new Schema.PushFrame
+        {
+            From = Alpha(),
+            Pushes =
+            {
+                Enumerable.Repeat(
+                    new Schema.Push
+                    {
+                        Number = 1,
+                        Replica = new Schema.Replica(),
+                        Dots = ByteString.Empty,
+                    },
+                    pushes
+                ),
+            },
+        }.ToByteArray();
 
     private static byte[] Push(Schema.Dots dots) =>
         new Schema.Push

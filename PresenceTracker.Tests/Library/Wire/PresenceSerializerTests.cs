@@ -1,3 +1,4 @@
+using System.Reflection;
 using CsCheck;
 using Google.Protobuf;
 using PresenceTracker.AkkaCluster;
@@ -120,7 +121,7 @@ public sealed class PresenceSerializerTests : IDisposable
                 typeof(PresenceTracker.Protocol.Tables.TableMessage),
                 typeof(ClientMessage),
             }
-                .SelectMany(messages => messages.GetNestedTypes())
+                .SelectMany(messages => messages.GetNestedTypes(BindingFlags.Public | BindingFlags.NonPublic))
                 .Append(typeof(PresenceNews))
                 .OrderBy(type => type.Name),
             PresenceSerializer.Kinds.Select(kind => kind.Message).OrderBy(type => type.Name)

@@ -411,9 +411,13 @@ internal static class WireGen
     private static Gen<GossipMessage> MessageOf(NodeId sender)
     {
         var replica = Gen.OneOf(AnyReplica, AnyReplica.Select(other => other with { Node = sender }));
+        var push = Gen.Select(Number.Where(number => number > 0), replica.SelectMany(ChangesOf))
+            .Select((number, changes) => new GossipMessage.Push(number, changes));
         return Gen.OneOf(
-            Gen.Select(Number.Where(number => number > 0), replica.SelectMany(ChangesOf))
-                .Select((number, changes) => (GossipMessage)new GossipMessage.Push(number, changes)),
+            push.Select(one => (GossipMessage)one),
+            push.Array[1, 4]
+                .Where(pushes => pushes.Sum(one => ChangesSize.Of(one.Changes)) <= new GossipOptions().FrameBytesMax)
+                .Select(pushes => (GossipMessage)new GossipMessage.PushFrame([.. pushes])),
             Number.Select(number => (GossipMessage)new GossipMessage.PushAck(number)),
             Gen.Select(Number, Number, Gen.Bool)
                 .Select((root, last, synced) => (GossipMessage)new GossipMessage.DigestRoot(root, last, synced)),

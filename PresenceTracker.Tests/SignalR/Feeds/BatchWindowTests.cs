@@ -1,86 +1,71 @@
+using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Feeds;
 
-/// <summary>The window is how long the server collects a topic's changes before it sends them to clients as one diff.</summary>
+/// <summary>The server collects a topic's changes for a window, or until a busy node's next tick, and sends them as one diff.</summary>
 public sealed class BatchWindowTests
 {
     private const int Subscribers = 10;
 
+    private static readonly TimeSpan Recently = TimeSpan.FromMilliseconds(10);
+
+    private readonly FakeTimeProvider _time = new();
+
     [Theory]
-    [InlineData(10, null, 500, 1)]
-    [InlineData(150, null, 500, 50)]
-    [InlineData(5_000, null, 500, 50)]
-    [InlineData(150, null, 20, 20)]
-    [InlineData(150, 100, 500, 1)]
-    [InlineData(150, 0, 500, 0)]
-    [InlineData(150, 200, 500, 2)]
-    public void The_window_of_a_busy_node_follows_the_rate_within_the_options(
-        int perSecond,
-        int? perConnectionMicroseconds,
-        int maxMs,
-        int expectedMs
-    )
+    [InlineData(500, 50)]
+    [InlineData(20, 20)]
+    public void The_topics_of_a_busy_node_share_one_tick_within_the_longest_window(int maxMs, int expectedMs)
     {
-        var options = new PresenceHubOptions { DiffWindowMax = TimeSpan.FromMilliseconds(maxMs) };
-        if (perConnectionMicroseconds is { } microseconds)
-            options.DiffWindowPerConnection = TimeSpan.FromMicroseconds(microseconds);
-        var window = new BatchWindow(options, VirtualThreadPool.Busy().Load);
+        var window = OnBusyNode(new() { DiffWindowMax = TimeSpan.FromMilliseconds(maxMs) });
 
-        RunAt(window, perSecond);
+        var tick = window.NextTick(Subscribers, Recently, lastChanges: 1)!;
+        _time.Advance(TimeSpan.FromMilliseconds(expectedMs - 1));
+        Assert.Same(tick, window.NextTick(2 * Subscribers, Recently, lastChanges: 5));
+        Assert.False(tick.IsCompleted);
 
-        Assert.Equal(expectedMs, window.For(Subscribers).TotalMilliseconds);
+        _time.Advance(TimeSpan.FromMilliseconds(1));
+        Assert.True(tick.IsCompleted);
+        Assert.False(window.NextTick(Subscribers, Recently, lastChanges: 1)!.IsCompleted);
+    }
+
+    [Theory]
+    [InlineData(100, 1)]
+    [InlineData(0, 0)]
+    [InlineData(200, 2)]
+    public void A_window_that_the_application_has_set_stays_on_a_busy_node(int perConnectionMicroseconds, int expectedMs)
+    {
+        var window = OnBusyNode(new() { DiffWindowPerConnection = TimeSpan.FromMicroseconds(perConnectionMicroseconds) });
+
+        Assert.Null(window.NextTick(Subscribers, Recently, lastChanges: 5));
+        Assert.Equal(expectedMs, window.ForSize(Subscribers).TotalMilliseconds);
     }
 
     [Fact]
-    public void The_rate_widens_the_window_only_while_the_node_is_busy()
+    public void Topics_wait_for_a_tick_only_while_the_node_is_busy()
     {
         var pool = new VirtualThreadPool();
-        var window = new BatchWindow(new PresenceHubOptions(), pool.Load);
-        RunAt(window, perSecond: 5_000);
-        Assert.Equal(1, window.For(Subscribers).TotalMilliseconds);
-        Assert.Equal(200, window.For(2_000).TotalMilliseconds);
+        var window = new BatchWindow(new PresenceHubOptions(), pool.Load, _time);
+        Assert.Null(window.NextTick(Subscribers, Recently, lastChanges: 5));
 
         pool.Run(TimeSpan.FromSeconds(1), delayMs: () => 5);
-        RunAt(window, perSecond: 5_000);
-        Assert.Equal(50, window.For(Subscribers).TotalMilliseconds);
+        Assert.NotNull(window.NextTick(Subscribers, Recently, lastChanges: 5));
 
         pool.Run(TimeSpan.FromSeconds(1.1), delayMs: () => 0.1);
-        Assert.Equal(1, window.For(Subscribers).TotalMilliseconds);
+        Assert.Null(window.NextTick(Subscribers, Recently, lastChanges: 5));
     }
 
     [Fact]
-    public void A_large_topic_keeps_its_wider_window_and_a_pause_ends_the_batching_of_a_small_one()
+    public void A_large_topic_a_quiet_topic_and_an_event_stream_do_not_wait_for_the_tick()
     {
-        var window = new BatchWindow(new PresenceHubOptions(), VirtualThreadPool.Busy().Load);
-        RunAt(window, perSecond: 150);
-        Assert.Equal(200, window.For(2_000).TotalMilliseconds);
-        Assert.Equal(TimeSpan.Zero, window.For(0));
+        var window = OnBusyNode(new());
 
-        window.Record(diffs: 1, TimeSpan.FromSeconds(1));
-
-        Assert.Equal(1, window.For(Subscribers).TotalMilliseconds);
+        Assert.Null(window.NextTick(2_000, Recently, lastChanges: 5));
+        Assert.Equal(200, window.ForSize(2_000).TotalMilliseconds);
+        Assert.Null(window.NextTick(Subscribers, TimeSpan.FromMilliseconds(201), lastChanges: 1));
+        Assert.Null(window.NextTick(subscribers: 0, Recently, lastChanges: 5));
     }
 
-    [Fact]
-    public void A_writer_that_waits_for_each_of_its_changes_does_not_widen_the_window()
-    {
-        var window = new BatchWindow(new PresenceHubOptions(), VirtualThreadPool.Busy().Load);
-        for (var change = 0; change < 1_000; change++)
-        {
-            window.Record(diffs: 1, window.For(Subscribers));
-            Assert.InRange(window.For(Subscribers).TotalMilliseconds, 1, 4);
-        }
-    }
-
-    private static void RunAt(BatchWindow window, int perSecond)
-    {
-        var interval = TimeSpan.FromSeconds(1) / perSecond;
-        for (var batch = 0; batch < 100; batch++)
-        {
-            var diffs = Math.Max(1, (int)(window.For(Subscribers) / interval));
-            window.Record(diffs, diffs * interval);
-        }
-    }
+    private BatchWindow OnBusyNode(PresenceHubOptions options) => new(options, VirtualThreadPool.Busy().Load, _time);
 }

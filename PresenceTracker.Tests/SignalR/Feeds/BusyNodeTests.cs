@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.SignalR.Feeds;
 
-/// <summary>A node is busy while work keeps waiting for a thread. Only then does the rate of change widen the batch window.</summary>
+/// <summary>A node is busy while work keeps waiting for a thread. Only then do its topics wait for a shared tick.</summary>
 public sealed class BusyNodeTests
 {
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
@@ -69,13 +69,15 @@ public sealed class BusyNodeTests
         Assert.False(pool.Load.IsBusy());
     }
 
-    [Fact]
-    public void The_pool_is_probed_at_most_200_times_per_second()
+    [Theory]
+    [InlineData(0.1, 8, 10)]
+    [InlineData(1.5, 120, 200)]
+    public void The_pool_is_probed_at_most_200_times_per_second_and_rarely_while_it_is_quick(double delayMs, int min, int max)
     {
         var pool = new VirtualThreadPool();
 
-        pool.Run(TimeSpan.FromSeconds(1), () => 0.1);
+        pool.Run(TimeSpan.FromSeconds(1), () => delayMs);
 
-        Assert.InRange(pool.Probes, 150, 200);
+        Assert.InRange(pool.Probes, min, max);
     }
 }

@@ -9,7 +9,7 @@ internal sealed class VirtualThreadPool
     private readonly FakeTimeProvider _time = new();
     private IThreadPoolWorkItem? _queued;
 
-    public ProcessLoad Load => field ??= new FakeRuntime(_time) { OnEnqueued = probe => _queued = probe }.Load;
+    public ProcessLoad Load => field ??= new FakeRuntime(_time) { OnBusyProbe = probe => _queued = probe }.Load;
 
     public int Probes { get; private set; }
 
