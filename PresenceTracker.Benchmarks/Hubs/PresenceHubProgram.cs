@@ -15,6 +15,7 @@ internal static class PresenceHubProgram
     public const string RoomsPath = "/rooms";
     public const string OnlinePath = "/online";
     public const string PagePath = "/page";
+    public const string AllocatedPath = "/allocated";
 
     /// <summary>Selects the tracker, and adds the online list and the backplane as in the README.</summary>
     public const string OursWithOnlineList = "presence-online";
@@ -56,7 +57,7 @@ internal static class PresenceHubProgram
 
         await using var app = builder.Build();
         app.MapPresenceHub(RoomsPath);
-        app.MapGet(PagePath, () => "ok");
+        MapPages(app);
         if (kind == OursWithViews)
             ViewServerSetup.Map(app);
         if (kind == OursWithOnlineList)
@@ -76,10 +77,16 @@ internal static class PresenceHubProgram
         builder.Services.AddSignalR().AddStackExchangeRedis(options => options.ConnectionFactory = _ => Task.FromResult(redis));
         await using var app = builder.Build();
         app.MapHub<RedisPresenceHub>(RoomsPath);
-        app.MapGet(PagePath, () => "ok");
+        MapPages(app);
         MapOnlineHub<RedisOnlineHub>(app);
         await app.StartAsync();
         await ServeAsync(app, node: "");
+    }
+
+    private static void MapPages(WebApplication app)
+    {
+        app.MapGet(PagePath, () => "ok");
+        app.MapGet(AllocatedPath, () => $"{GC.GetTotalAllocatedBytes()}");
     }
 
     private static void MapOnlineHub<THub>(WebApplication app)

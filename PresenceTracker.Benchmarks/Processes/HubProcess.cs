@@ -56,19 +56,23 @@ internal sealed class HubProcess : IAsyncDisposable
     {
         var server = await StartAsync(arguments, start =>
         {
-            start.Environment["DOTNET_PROCESSOR_COUNT"] = $"{Math.Ceiling(cpus)}";
-            start.Environment["DOTNET_GCTotalPhysicalMemory"] = $"{megabytes << 20:x}";
-            start.Environment["DOTNET_GCHeapHardLimit"] = $"{(megabytes << 20) / 4 * 3:x}";
+            ApplyContainerSettings(start, cpus, megabytes);
             if (precompiled is null)
                 return;
 
             start.ArgumentList[0] = precompiled;
-            start.Environment["DOTNET_TieredPGO"] = "0";
-            start.Environment["DOTNET_TC_DelaySingleProcMultiplier"] = "1";
+            CompileSooner(start);
         });
         CpuQuota.Apply(server._process.Id, cpus);
         return server;
     }
+
+    /// <summary>Starts a server program with the settings of a container that has one CPU, and the JIT settings of the Host's image.</summary>
+    public static Task<HubProcess> StartOnOneCpuAsync(string[] arguments, long megabytes) => StartAsync(arguments, start =>
+        {
+            ApplyContainerSettings(start, cpus: 1, megabytes);
+            CompileSooner(start);
+        });
 
     /// <summary>Bare WebSockets: <see cref="BaselineSocketProgram"/>.</summary>
     public static Task<HubProcess> StartBaselineAsync() => StartAsync([BaselineSocketProgram.Name], WarmUpQuickly);
@@ -128,6 +132,19 @@ internal sealed class HubProcess : IAsyncDisposable
             if (line.Contains("warn:", StringComparison.Ordinal) || line.Contains("fail:", StringComparison.Ordinal))
                 await Console.Error.WriteLineAsync(line);
         }
+    }
+
+    private static void ApplyContainerSettings(ProcessStartInfo start, double cpus, long megabytes)
+    {
+        start.Environment["DOTNET_PROCESSOR_COUNT"] = $"{Math.Ceiling(cpus)}";
+        start.Environment["DOTNET_GCTotalPhysicalMemory"] = $"{megabytes << 20:x}";
+        start.Environment["DOTNET_GCHeapHardLimit"] = $"{(megabytes << 20) / 4 * 3:x}";
+    }
+
+    private static void CompileSooner(ProcessStartInfo start)
+    {
+        start.Environment["DOTNET_TieredPGO"] = "0";
+        start.Environment["DOTNET_TC_DelaySingleProcMultiplier"] = "1";
     }
 
     // As in the Host. Spinning threads would count as CPU time.

@@ -60,6 +60,7 @@ internal static class ScenarioCatalog
             new SubscriptionsScenario(),
             new HubScenario(withPeers),
             new CursorsScenario(withPeers, isBrief),
+            new OrdinaryLoadScenario(withPeers),
             new MassLoginScenario(),
             new RedisTransportScenario(),
             new ViewsScenario(),

@@ -1,0 +1,148 @@
+using System.Globalization;
+using PresenceTracker.Benchmarks.Hubs;
+
+namespace PresenceTracker.Benchmarks.Scenarios;
+
+/// <summary>What an update costs a cluster that is far from saturation.</summary>
+internal sealed class OrdinaryLoadScenario(bool withPeers) : Scenario
+{
+    private const int Servers = 3;
+    private const int Megabytes = 512;
+    private const int Rate = 300;
+    private const int JoinSeconds = 3;
+    private const int WarmUpSeconds = 25;
+    private const int Intervals = 3;
+    private const int IntervalSeconds = 5;
+    private const int StepsPerSecond = 10;
+
+    private static readonly HttpClient Http = new();
+
+    public override string Name => "ordinary";
+
+    public override string Title => "Cost of an ordinary load on three servers";
+
+    public override string Method =>
+        $"""
+            {Servers} servers have one CPU and {Megabytes} MB each, without dynamic PGO. {UpdatingCrowd.Size} clients in rooms of
+            {UpdatingCrowd.RoomSize} send {Rate} meta updates per second in total, either evenly or in {StepsPerSecond} bursts. After a
+            warm-up of {WarmUpSeconds} s, the two patterns alternate {Intervals} times for {IntervalSeconds} s each. The figures are
+            medians. CPU time is that of one server, and allocations are those of one server for each update in the cluster.
+            """;
+
+    public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
+    {
+        progress("the tracker");
+        var ours = await MeasureAsync(seed => seed is null ? [HubProgram.Ours] : [HubProgram.Ours, seed], store: null);
+        var redis = withPeers ? await MeasureRedisAsync(progress) : null;
+        return [.. LinesOf("even", isBursty: false), .. LinesOf("bursts", isBursty: true)];
+
+        IEnumerable<ScenarioLine> LinesOf(string pattern, bool isBursty)
+        {
+            var cpu = Line("CPU time", " % of a core", cost => cost.ServerPercent).WithRatioTarget(1.8);
+            yield return redis is null
+                ? cpu
+                : cpu with
+                {
+                    Peers = cpu.Peers.Add(new("Redis itself", Median(redis, cost => cost.StorePercent))),
+                };
+            yield return Line("allocated per update", " KB", cost => cost.Kilobytes);
+
+            double Median(List<Cost> costs, Func<Cost, double> of) =>
+                costs.Where(cost => cost.IsBursty == isBursty).Select(of).Order().ElementAt(Intervals / 2);
+
+            ScenarioLine Line(string what, string unit, Func<Cost, double> of) =>
+                new($"{pattern}, {what}", unit, Median(ours, of), redis is null ? [] : [new("SignalR with Redis", Median(redis, of))], []);
+        }
+    }
+
+    private static async Task<List<Cost>?> MeasureRedisAsync(Action<string> progress)
+    {
+        var port = Ports.Free();
+        using var redis = RedisStore.StartServer(port);
+        try
+        {
+            progress("Redis");
+            return redis is null ? null : await MeasureAsync(_ => [HubProgram.Redis, $"{port}"], redis);
+        }
+        finally
+        {
+            redis?.Kill();
+        }
+    }
+
+    private static async Task<List<Cost>> MeasureAsync(Func<string?, string[]> argumentsForSeed, Process? store)
+    {
+        List<HubProcess> servers = [];
+        try
+        {
+            while (servers.Count < Servers)
+            {
+                string[] arguments = [PresenceHubProgram.Name, .. argumentsForSeed(servers.FirstOrDefault()?.Node)];
+                servers.Add(await HubProcess.StartOnOneCpuAsync(arguments, Megabytes));
+            }
+
+            using var crowd = new UpdatingCrowd(Senders.Metas);
+            for (var number = 0; number < UpdatingCrowd.Size; number++)
+                await crowd.JoinAsync(number, servers[number % Servers]);
+            await Task.Delay(TimeSpan.FromSeconds(JoinSeconds));
+            Update(crowd, WarmUpSeconds / 2, isBursty: true);
+            Update(crowd, WarmUpSeconds - (WarmUpSeconds / 2), isBursty: false);
+
+            List<Cost> costs = [];
+            while (costs.Count < 2 * Intervals)
+                costs.Add(await MeasureIntervalAsync(crowd, servers, store, isBursty: costs.Count % 2 == 1));
+
+            await Task.Delay(TimeSpan.FromSeconds(2));
+            return crowd.Stale == 0
+                ? costs
+                : throw new InvalidOperationException($"{crowd.Stale} clients lack the last value of a member.");
+        }
+        finally
+        {
+            foreach (var server in servers)
+                await server.DisposeAsync();
+        }
+    }
+
+    private static async Task<Cost> MeasureIntervalAsync(UpdatingCrowd crowd, List<HubProcess> servers, Process? store, bool isBursty)
+    {
+        var before = await ReadAsync();
+        Update(crowd, IntervalSeconds, isBursty);
+        var after = await ReadAsync();
+        return new(
+            isBursty,
+            100 * (after.Server - before.Server) / IntervalSeconds,
+            100 * (after.Store - before.Store) / IntervalSeconds,
+            (after.Bytes - before.Bytes) / (Rate * IntervalSeconds) / 1_000
+        );
+
+        async Task<(double Server, double Store, double Bytes)> ReadAsync()
+        {
+            var allocated = await Task.WhenAll(
+                servers.Select(server => Http.GetStringAsync(new Uri(server.Url, PresenceHubProgram.AllocatedPath)))
+            );
+            return (
+                servers.Average(server => server.ProcessorTime.TotalSeconds),
+                store is null ? 0 : HubProcess.TimeOf(store).TotalSeconds,
+                allocated.Average(bytes => double.Parse(bytes, CultureInfo.InvariantCulture))
+            );
+        }
+    }
+
+    // Sleeps, because timers of the thread pool are too coarse for an even rate.
+    private static void Update(UpdatingCrowd crowd, int seconds, bool isBursty)
+    {
+        var watch = Stopwatch.StartNew();
+        for (var sent = 1; sent <= seconds * Rate; sent++)
+        {
+            crowd.UpdateNext();
+            if (
+                (!isBursty || sent % (Rate / StepsPerSecond) == 0)
+                && TimeSpan.FromSeconds((double)sent / Rate) - watch.Elapsed is { Ticks: > 0 } left
+            )
+                Thread.Sleep(left);
+        }
+    }
+
+    private sealed record Cost(bool IsBursty, double ServerPercent, double StorePercent, double Kilobytes);
+}
