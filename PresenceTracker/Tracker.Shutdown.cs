@@ -1,4 +1,5 @@
 using PresenceTracker.Messages;
+using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Replication;
 using PresenceTracker.Subscriptions;
@@ -43,7 +44,7 @@ public sealed partial class Tracker
         NotifyStopping();
         if (Lifecycle.TryEnterLeaving())
         {
-            await _leaseHandover.RunAsync().ConfigureAwait(false);
+            await BeginDepartureAsync().ConfigureAwait(false);
 
             // The handlers go next, because the application can still publish messages while they run.
             await RaiseAsync(Departing + Leaving).ConfigureAwait(false);
@@ -86,10 +87,17 @@ public sealed partial class Tracker
     private static Task RaiseAsync(Func<Task>? handlers) =>
         Task.WhenAll(handlers?.GetInvocationList().Cast<Func<Task>>().Select(handler => handler()) ?? []);
 
+    private Task BeginDepartureAsync()
+    {
+        if (_runtime.Shards.IsCompletedSuccessfully)
+            _runtime.TellUnlessTerminated(Part.Heartbeat, new GossipInput.Departing());
+        return _leaseHandover.RunAsync();
+    }
+
     /// <inheritdoc cref="MembershipInput.WithdrawalRequested"/>
     private async Task WithdrawAsync()
     {
-        await _leaseHandover.RunAsync().ConfigureAwait(false);
+        await BeginDepartureAsync().ConfigureAwait(false);
         await RaiseAsync(Departing).ConfigureAwait(false);
         _runtime.Store?.OnWithdrawn();
         _runtime.TellUnlessTerminated(Part.Coordinator, new MembershipInput.WithdrawalRequested());

@@ -68,6 +68,9 @@ public sealed class GossipCore
             case GossipInput.BacklogHandled:
                 _pushes.Flush(step);
                 break;
+            case GossipInput.Departing:
+                _pushes.OnDeparting(step);
+                break;
             case GossipInput.PushHandled handled:
                 _state.Peers.Get(handled.From)?.Receipts.Handle(handled.Number, step);
                 break;

@@ -63,6 +63,9 @@ public abstract record GossipInput : IPartMessage
     /// <summary>The node is no longer busy, so the deltas that wait for a frame are due.</summary>
     internal sealed record BacklogHandled : GossipInput;
 
+    /// <summary>The node is about to withdraw its presences, or to leave the cluster.</summary>
+    internal sealed record Departing : GossipInput;
+
     /// <summary>A shard has finished with a push: it applied the push, knew it already, dropped it or found a gap.</summary>
     public sealed record PushHandled(NodeId From, ulong Number) : GossipInput;
 

@@ -15,6 +15,7 @@ internal sealed class PushSender(GossipState state)
     private readonly List<ReplicaChanges> _collected = [];
     private int _collectedBytes;
     private ulong? _timer;
+    private bool _isDeparting;
 
     public void OnLocalChange(GossipInput.LocalChange change, GossipStep step)
     {
@@ -31,7 +32,8 @@ internal sealed class PushSender(GossipState state)
         if (state.Peers.Count == 0)
             return;
 
-        if (!change.IsNodeBusy && _collected.Count == 0)
+        var mayWait = change.IsNodeBusy && !_isDeparting;
+        if (!mayWait && _collected.Count == 0)
         {
             Send(change.Deltas.AsSpan(), fitsInFrame: false, step);
             return;
@@ -41,10 +43,17 @@ internal sealed class PushSender(GossipState state)
             Collect(delta, step);
 
         // The first change after a quiet interval never waits.
-        if (!change.IsNodeBusy)
+        if (!mayWait)
             Flush(step);
         else if (_timer is null)
             BeginInterval(step);
+    }
+
+    /// <summary>Stops collecting, so that the announcement of the node's departure does not overtake its last changes.</summary>
+    public void OnDeparting(GossipStep step)
+    {
+        _isDeparting = true;
+        Flush(step);
     }
 
     public void TimerFired(ulong token, GossipStep step)

@@ -41,6 +41,6 @@ internal sealed class PushesInFlight
     public bool Covers(ReplicaId replica, ulong context, NodeId reporter, MonotonicTime now) =>
         _latest.TryGetValue(replica, out var latest) && now - latest.At < ExpectedFor && (context <= latest.To || reporter != replica.Node);
 
-    /// <summary>Call this when a shard has dropped the replica, or could not apply one of its pushes.</summary>
+    /// <summary>Call this when a shard has dropped the replica, or has found a gap in it.</summary>
     public void Forget(ReplicaId replica) => _latest.Remove(replica);
 }

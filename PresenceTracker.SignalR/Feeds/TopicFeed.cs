@@ -167,10 +167,10 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
                 await Task.WhenAny(next, DelayAsync(sentAt, window)).ConfigureAwait(false);
             }
 
-            // A tick or a node's failure affects all topics at once, and each write holds a buffer until it is sent. So topics take turns.
+            // A tick or a node's failure affects all topics at once, and each write holds a buffer until it is sent. So the topics queue.
             if (feeds.Tracker.Protection.Latest.Heap != HeapState.HasRoom)
                 await feeds.Tracker.Protection.LowPriority.YieldAsync().ConfigureAwait(false);
-            else if (feeds.Tracker.Load.HasWriteBacklog)
+            else if (feeds.Options.HasDefaultDiffWindow && feeds.Tracker.Load.HasWriteBacklog)
                 await feeds.Tracker.Load.Writers.YieldAsync().ConfigureAwait(false);
 
             var now = Clock.GetTimestamp();

@@ -331,7 +331,7 @@ public sealed class OverloadTests : VirtualNodesTest
     }
 
     [Fact]
-    public async Task A_topic_waits_for_its_turn_to_write_while_the_pool_has_a_long_queue()
+    public async Task A_topic_writes_after_the_other_work_while_the_pool_has_a_long_queue()
     {
         var app = await StartAsync();
         var screen = await WatchAsync(app);
@@ -344,6 +344,18 @@ public sealed class OverloadTests : VirtualNodesTest
 
         ((IThreadPoolWorkItem)Runtime.Load.Writers).Execute();
         await Time.UntilAsync(() => screen.RefsOf("ann").Any());
+    }
+
+    [Fact]
+    public async Task A_long_queue_delays_no_topic_if_the_application_has_set_the_window()
+    {
+        var app = await StartAsync(hub => hub.DiffWindowPerConnection = TimeSpan.Zero);
+        var screen = await WatchAsync(app);
+        (Runtime.OnEnqueued, Runtime.QueuedWork) = (_ => { }, 1_000_000);
+
+        await app.Tracker.TrackAsync(Room, "ann", LongLease);
+
+        Assert.Equal(TimeSpan.Zero, await Time.UntilAsync(() => screen.Shows("ann")));
     }
 
     [Fact]

@@ -4,16 +4,16 @@ namespace PresenceTracker.Load;
 /// Notices when the thread pool has run out of work. One work item queues itself behind the others until none are left. All nodes of a
 /// process share it, because two such items would keep each other waiting. Thread-safe.
 /// </summary>
-internal sealed class BacklogWatch(TimeProvider clock, IRuntimeSensor sensor) : IThreadPoolWorkItem
+internal sealed class BacklogWatch(IRuntimeSensor sensor) : IThreadPoolWorkItem
 {
-    // A saturated pool never runs out of work.
-    private static readonly TimeSpan WatchMax = TimeSpan.FromSeconds(1);
+    // A saturated pool never runs out of work. And if the rest is in the local queue of a blocked thread, this item would spin ahead of it.
+    private const int PassesMax = 32;
 
     private readonly Lock _gate = new();
     private Action? _callbacks;
-    private long _startedAt;
+    private int _passes;
 
-    /// <param name="callback">Runs once, on the thread pool, when that has no other work or a second has passed. Must not throw.</param>
+    /// <param name="callback">Runs once, on the pool, when that has no other work or has run its queue 32 times. Must not throw.</param>
     public void WhenHandled(Action callback)
     {
         lock (_gate)
@@ -23,7 +23,7 @@ internal sealed class BacklogWatch(TimeProvider clock, IRuntimeSensor sensor) : 
             if (isWatching)
                 return;
 
-            _startedAt = clock.GetTimestamp();
+            _passes = 0;
         }
 
         sensor.Enqueue(this);
@@ -31,7 +31,7 @@ internal sealed class BacklogWatch(TimeProvider clock, IRuntimeSensor sensor) : 
 
     void IThreadPoolWorkItem.Execute()
     {
-        if (sensor.QueuedWork > 0 && clock.GetElapsedTime(_startedAt) < WatchMax)
+        if (sensor.QueuedWork > 0 && ++_passes < PassesMax)
         {
             sensor.Enqueue(this);
             return;

@@ -50,7 +50,7 @@ internal sealed class ProcessLoad
     {
         (_clock, _sensor) = (clock, sensor);
         (_probe, _busy, _heap) = (new(clock, sensor, SampleInterval), new(clock, sensor.Enqueue), new(sensor));
-        (LowPriority, Writers, Backlog) = (new(clock, sensor, LowPriorityWaitMax), new(clock, sensor, WriterWaitMax), new(clock, sensor));
+        (LowPriority, Writers, Backlog) = (new(clock, sensor, LowPriorityWaitMax), new(clock, sensor, WriterWaitMax), new(sensor));
         _timer = sampler?.CreateTimer(_ => Sample(), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 

@@ -8,7 +8,7 @@ namespace PresenceTracker.Load;
 /// </summary>
 internal sealed class SheddingLevel
 {
-    // One sample changes the interval by at most these factors, so that a single pause does not raise it to seconds.
+    // One sample changes the interval by at most these factors, so that a long garbage collection does not raise it to seconds.
     private const double ShrinkMax = 5.0 / 6;
     private const double GrowthMax = 1.5;
     private const double Gain = 0.25;

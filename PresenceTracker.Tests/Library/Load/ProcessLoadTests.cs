@@ -47,7 +47,7 @@ public sealed class ProcessLoadTests
     }
 
     [Fact]
-    public void The_end_of_a_backlog_is_reported_when_the_pool_has_no_other_work_or_after_a_second()
+    public void The_end_of_a_backlog_is_reported_when_the_pool_has_no_other_work_or_after_32_passes()
     {
         Queue<IThreadPoolWorkItem> pool = [];
         (_runtime.OnEnqueued, _runtime.QueuedWork) = (pool.Enqueue, 5);
@@ -64,8 +64,8 @@ public sealed class ProcessLoadTests
 
         _runtime.QueuedWork = 5;
         _runtime.Load.Backlog.WhenHandled(() => reports++);
-        _time.Advance(TimeSpan.FromSeconds(1));
-        pool.Dequeue().Execute();
+        for (var pass = 0; pass < 32; pass++)
+            pool.Dequeue().Execute();
         Assert.Equal((3, 0), (reports, pool.Count));
     }
 

@@ -43,6 +43,15 @@ public sealed class PushFrameTests
     }
 
     [Fact]
+    public void A_departing_node_sends_its_frame_and_collects_no_more()
+    {
+        CollectTwoShards();
+
+        Assert.Equal([B], _core.Feed(new GossipInput.Departing()).Receivers<GossipMessage.PushFrame>());
+        Assert.Single(ChangeWhileBusy(shard: 3, to: 1).Sent<GossipMessage.Push>(B));
+    }
+
+    [Fact]
     public void A_frame_never_exceeds_the_size_of_one_message()
     {
         var effects = Enumerable.Range(0, 8).SelectMany(shard => ChangeWhileBusy(shard, to: 1, bytes: 25_000)).ToList();
