@@ -132,9 +132,12 @@ internal readonly struct ChangesMerge(ReplicaState replica, Listing listing, Mon
     // during its leave grace (time for its user to reconnect). Exchange and Update both swap versions; only Update keeps that grace.
     private void Supersede(Presence previous, bool isShown, Presence entry)
     {
-        // Turning invisible or visible is no update: the presence in its leave grace ends, and the new one joins once its replica is shown.
-        if (!isShown && previous.IsInvisible != entry.IsInvisible && listing.IsInLeaveGrace(previous))
+        // Turning invisible or visible is no update: the listed presence ends, and the new one joins once its replica is shown.
+        if (previous.IsInvisible != entry.IsInvisible && (isShown ? replica.Visibility.IsStale : listing.IsInLeaveGrace(previous)))
+        {
             listing.Leave(previous, LeaveReason.Unobserved);
+            isShown = false;
+        }
 
         if (isShown)
         {
