@@ -220,7 +220,10 @@ internal sealed class DigestExchange(GossipState state, PushSender pushes, PullT
     {
         if (!state.Owns(replica))
         {
-            if (context > state.Contexts.PositionOf(replica)?.Context && !state.InFlight.Covers(replica, context, peer.Id, step.Now))
+            if (
+                context > state.Contexts.PositionOf(replica)?.Context
+                && !state.InFlight.Covers(replica, context, peer, state.Peers.Get(replica.Node), step.Now)
+            )
             {
                 rounds.OnPossibleLoss(step);
                 pulls.Offer(replica, peer.Id, context, step);

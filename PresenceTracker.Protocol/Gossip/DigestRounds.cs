@@ -143,7 +143,11 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
 
         if (Count % RoundsPerRoutineDigest != 0)
         {
-            return [.. state.Peers.All.Where(peer => peer.AcceptsPushes(now) && peer.Window.IsOverdue(now))];
+            // If a peer's acknowledgements are missing, so may be its changes. A third node can have those.
+            var others = state.Peers.All.Any(peer => peer.Window.IsOverdue(now))
+                ? state.Peers.Choose(1, peer => peer.AcceptsPushes(now) && !peer.Window.IsOverdue(now))
+                : [];
+            return [.. state.Peers.All.Where(peer => peer.AcceptsPushes(now) && peer.Window.IsOverdue(now)), .. others];
         }
 
         // Skip peers that have sent their root hash since the last such round, because they have already compared their state with ours.

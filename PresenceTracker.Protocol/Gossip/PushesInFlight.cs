@@ -38,8 +38,15 @@ internal sealed class PushesInFlight
     }
 
     /// <summary>Whether pushes will bring this node to the context that a peer has reported.</summary>
-    public bool Covers(ReplicaId replica, ulong context, NodeId reporter, MonotonicTime now) =>
-        _latest.TryGetValue(replica, out var latest) && now - latest.At < ExpectedFor && (context <= latest.To || reporter != replica.Node);
+    /// <param name="writer">The replica's node; null if it is no peer.</param>
+    public bool Covers(ReplicaId replica, ulong context, Peer reporter, Peer? writer, MonotonicTime now)
+    {
+        if (!_latest.TryGetValue(replica, out var latest) || now - latest.At >= ExpectedFor)
+            return false;
+
+        // A writer that does not acknowledge our pushes probably misses our acknowledgements too, and has stopped pushing.
+        return context <= latest.To || (reporter != writer && writer is { IsSuspect: false } && !writer.Window.IsBlocked(now));
+    }
 
     /// <summary>Call this when a shard has dropped the replica, or has found a gap in it.</summary>
     public void Forget(ReplicaId replica) => _latest.Remove(replica);

@@ -29,6 +29,27 @@ public sealed class PushesInFlightTests
         Assert.Equal([D], PullsAfterDigest(D, context: 8));
 
     [Fact]
+    public void Changes_of_a_writer_that_has_stopped_acknowledging_are_pulled_from_a_third_node()
+    {
+        _core.Push(Delta(Replica(Self), from: 0, to: 1));
+        _core.Advance(1.1 * GossipOptions.PushAgeMax);
+        _core.Receive(D, new GossipMessage.Push(2, Delta(Wanted, from: 7, to: 8)));
+
+        Assert.Equal([B], PullsAfterDigest(B, context: 9));
+    }
+
+    [Fact]
+    public void A_node_compares_its_state_with_a_third_node_while_an_acknowledgement_is_overdue()
+    {
+        _core.Advance(TimeSpan.FromSeconds(3));
+        _core.Feed(new GossipInput.ContextMoved(Wanted, PositionAt(7)));
+        _core.Push(Delta(Replica(Self), from: 0, to: 1));
+        _core.Receive(B, new GossipMessage.PushAck(1));
+
+        Assert.InRange(_core.Advance(TimeSpan.FromSeconds(1.5)).Sent<GossipMessage.DigestRoot>(B).Count, 4, 7);
+    }
+
+    [Fact]
     public void A_push_after_a_gap_prevents_no_pull()
     {
         _core.Receive(D, new GossipMessage.Push(3, Delta(Wanted, from: 8, to: 9)));
