@@ -184,7 +184,11 @@ var LastSeenTimes = class {
     this.#retry = new Retry(reconciler);
     this.retries = [this.#retry];
     friends.addListener("change", (key) => this.#entries.has(key) && this.#invalidate(key));
-    friends.subscription.stateListeners.push(() => this.reset());
+    const resetOtherStores = friends.subscription.onState;
+    friends.subscription.onState = () => {
+      resetOtherStores();
+      this.reset();
+    };
     reconciler.subscriptions.add(this);
   }
   get(key) {

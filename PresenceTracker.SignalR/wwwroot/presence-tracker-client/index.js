@@ -2834,8 +2834,9 @@ var KeySubscription = class {
   retries;
   status = "idle";
   error;
-  /** Called when the server has sent the state of all keys. */
-  stateListeners = [];
+  /** Called when the server has sent the state of all keys. The hooks and elements of other releases set it too. */
+  onState = () => {
+  };
   #reconciler;
   #observer;
   #retry;
@@ -2871,7 +2872,7 @@ var KeySubscription = class {
     on("keys_state", (online) => {
       const state = new Set(online);
       this.#confirmed.hasState = true;
-      this.stateListeners.forEach((listener) => listener());
+      this.onState();
       this.#apply(online, [...this.online].filter((key) => !state.has(key)));
     });
     on("keys_diff", ({ online, offline }) => this.#apply(online, offline));

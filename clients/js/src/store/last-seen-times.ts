@@ -31,7 +31,11 @@ export class LastSeenTimes implements Subscription {
     friends.addListener("change", key => this.#entries.has(key) && this.#invalidate(key));
 
     // The server resends the whole friends list when it hides or reveals an offline key, which then loses or regains its time.
-    friends.subscription.stateListeners.push(() => this.reset());
+    const resetOtherStores = friends.subscription.onState;
+    friends.subscription.onState = () => {
+      resetOtherStores();
+      this.reset();
+    };
     reconciler.subscriptions.add(this);
   }
 

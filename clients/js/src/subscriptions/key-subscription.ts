@@ -39,8 +39,8 @@ export class KeySubscription implements Subscription {
   status: SubscriptionStatus = "idle";
   error: RefusedError | undefined;
 
-  /** Called when the server has sent the state of all keys. */
-  readonly stateListeners: (() => void)[] = [];
+  /** Called when the server has sent the state of all keys. The hooks and elements of other releases set it too. */
+  onState = (): void => {};
   readonly #reconciler: Reconciler;
   readonly #observer: KeyObserver;
   readonly #retry: Retry;
@@ -83,7 +83,7 @@ export class KeySubscription implements Subscription {
     on<string[]>("keys_state", online => {
       const state = new Set(online);
       this.#confirmed.hasState = true;
-      this.stateListeners.forEach(listener => listener());
+      this.onState();
       this.#apply(online, [...this.online].filter(key => !state.has(key)));
     });
     on<{ online: string[]; offline: string[] }>("keys_diff", ({ online, offline }) => this.#apply(online, offline));
