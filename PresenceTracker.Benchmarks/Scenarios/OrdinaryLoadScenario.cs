@@ -27,6 +27,7 @@ internal sealed class OrdinaryLoadScenario(bool withPeers) : Scenario
             {UpdatingCrowd.RoomSize} send {Rate} meta updates per second in total, either evenly or in {StepsPerSecond} bursts. After a
             warm-up of {WarmUpSeconds} s, the two patterns alternate {Intervals} times for {IntervalSeconds} s each. The figures are
             medians. CPU time is that of one server, and allocations are those of one server for each update in the cluster.
+            CPU time includes the spinning of idle pool threads, which both applications leave at .NET's default.
             """;
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
