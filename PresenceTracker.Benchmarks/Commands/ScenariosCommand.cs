@@ -165,10 +165,7 @@ internal static class ScenariosCommand
                     new ConnectionsScenario(isOverload: false, parsed.GetValue(connections), parsed.GetValue(hold)),
                     new ConnectionsScenario(isOverload: true, parsed.GetValue(connections), parsed.GetValue(hold)),
                     Small(parsed, parsed.GetValue(precompiled), SmallRuns(parsed)),
-                    new SmallSettingsScenario(
-                        isPrecompiled => Small(parsed, isPrecompiled, [SmallSettingsScenario.Run]),
-                        rounds: parsed.GetValue(isLong) ? 3 : 1
-                    ),
+                    new SmallSettingsScenario(isPrecompiled => Small(parsed, isPrecompiled, [SmallSettingsScenario.Run])),
                     new DeployScenario(
                         DeployKind.Large,
                         Clients(parsed) ?? DeployScenario.LargeClientsDefault,

@@ -16,7 +16,7 @@ internal sealed record ComparedFigure(string Benchmark, string What, string Unit
         Unit.Trim() switch
         {
             "ms" when What.Split(' ', ',').Any(word => word is "p99" or "longest" or "max") => 100,
-            "ms" or "µs" or "KB" or "MB" or "%" => 1,
+            "ms" or "µs" or "KB" or "MB" or "%" or "% of a core" => 1,
             "s" => 0.2,
             "/s" or "B" or "B/s" or "events" => 10,
             "cores" => 0.02,
