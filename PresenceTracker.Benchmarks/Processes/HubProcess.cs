@@ -67,7 +67,7 @@ internal sealed class HubProcess : IAsyncDisposable
         return server;
     }
 
-    /// <summary>Starts a server program with the settings of a container that has one CPU, and the JIT settings of the Host's image.</summary>
+    /// <summary>Starts a server program as in a container with one CPU, with the JIT settings of the Host's image.</summary>
     public static Task<HubProcess> StartOnOneCpuAsync(string[] arguments, long megabytes) => StartAsync(arguments, start =>
         {
             ApplyContainerSettings(start, cpus: 1, megabytes);
