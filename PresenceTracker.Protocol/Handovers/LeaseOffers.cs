@@ -35,6 +35,9 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
 
     public bool IsIdle => _pending.Count == 0;
 
+    /// <summary>The token of the latest message.</summary>
+    public ulong Token => _token;
+
     public bool IsNew(PresenceId id) => _requestedGraces.Contains(id);
 
     public bool IsPending(PresenceId id) => _pending.Contains(id);
@@ -46,6 +49,9 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
     public bool IsAccepted(PresenceId id) => IsUnsettled(id) && !IsPending(id);
 
     public bool IsLatestOffer(PresenceId id, ulong token) => _unsettled.TryGet(id, out var latest) && latest == token;
+
+    /// <summary>Whether the lease's unsettled offer was sent after the message with that token.</summary>
+    public bool IsOfferedAfter(PresenceId id, ulong token) => _unsettled.TryGet(id, out var latest) && (long)(latest - token) > 0;
 
     public void Settle(PresenceId id) => _unsettled.Remove(id);
 

@@ -65,7 +65,7 @@ internal sealed class RelayedWrites(
         {
             var removal = ofReason.Key is { } reason ? new HolderCall(HolderAction.Remove, [], reason) : null;
             write.Steps.Add(new WriteStep.AtHolders([.. ofReason], removal));
-            context.Tell(Part.Leases, new RelayedStep(set.Self.Shard, write.Steps[^1], write));
+            context.Tell(Part.Leases, new RelayedStep(set.Self.Shard, write.Steps[^1], write) { LastOffer = offers.Token });
         }
 
         if (IsDone(write))
@@ -84,10 +84,15 @@ internal sealed class RelayedWrites(
             if (--_callsInFlight.GetOrAddRef(call.Id) == 0)
                 _callsInFlight.Remove(call.Id);
 
-            // Only a renewal may take the lease from a silent holder, because an update lacks the expiry that the holder knows.
+            // Only a renewal may take the lease from a silent holder, because an update lacks the expiry that the holder knows. A later
+            // offer already has the write, and queuing the lease again would let the next write overtake that offer.
             if (call is { IsEnd: false, IsUpdate: false } && answer is null)
                 offers.AddUnrelayed(call.Id);
-            else if (!call.IsEnd && answer is null or { Status: TrackStatus.NotTracked })
+            else if (
+                !call.IsEnd
+                && answer is null or { Status: TrackStatus.NotTracked }
+                && !offers.IsOfferedAfter(call.Id, relayed.LastOffer)
+            )
                 offers.Add(call.Id);
         }
 
@@ -146,4 +151,8 @@ internal sealed class RelayedWrites(
 }
 
 /// <summary>Calls that a shard sends through <see cref="LeasesPart"/>, which returns this message with the answers filled in.</summary>
-internal sealed record RelayedStep(int Shard, WriteStep.AtHolders Step, WaitingWrite Write);
+internal sealed record RelayedStep(int Shard, WriteStep.AtHolders Step, WaitingWrite Write)
+{
+    /// <summary>The token of the latest offer before the write.</summary>
+    public ulong LastOffer { get; init; }
+}
