@@ -54,8 +54,11 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
     /// <summary>Renews some leases at their holder for so short a time that they expire while their receiver is still silent.</summary>
     public void RenewBriefly(SimulatedNode holder)
     {
-        foreach (var lease in leases.Values.Where(lease => IsSettled(lease) && prng.Chance(0.2)))
+        foreach (var lease in leases.Values.Where(lease => IsSettled(lease) && prng.Chance(0.2) && IsHeld(lease)))
             Call(lease, holder, Renewal(lease, holder, prng.Between(Silence / 2, Silence)), () => { });
+
+        // A node that has released the lease forwards the renewal, and repeats it after 1 s of silence. The API has no shorter lease.
+        bool IsHeld(ExpectedLease lease) => holder.ShardOf(lease.Id.Topic).Core.Set.GetLocal(lease.Id) is not null;
 
         bool IsSettled(ExpectedLease lease) =>
             !lease.HasEnded && cluster.Events.Now - lease.WrittenAt > TakeoverMax && lease.ExpiresAt - cluster.Events.Now > 4 * Silence;

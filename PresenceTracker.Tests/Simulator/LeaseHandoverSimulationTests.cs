@@ -12,13 +12,15 @@ public sealed class LeaseHandoverSimulationTests
             .Range(1, LongTests.AreOn ? 1_000 : 30)
             .Select(number => (ulong)number * LeaseHandoverSimulation.SeedInterval);
 
-        Assert.All(seeds, seed =>
-        {
-            var report = LeaseHandoverSimulation.Run(seed);
-            Assert.True(
-                report.HasPassed,
-                $"{report.Failure}\ndotnet run --project PresenceTracker.Simulator -- replay --seed {seed} --trace"
-            );
-        });
+        Assert.All(seeds, AssertPasses);
+    }
+
+    [Fact]
+    public void A_hidden_lease_does_not_come_back_when_its_first_receiver_stops_too() => AssertPasses(seed: 930);
+
+    private static void AssertPasses(ulong seed)
+    {
+        var report = LeaseHandoverSimulation.Run(seed);
+        Assert.True(report.HasPassed, $"{report.Failure}\ndotnet run --project PresenceTracker.Simulator -- replay --seed {seed} --trace");
     }
 }
