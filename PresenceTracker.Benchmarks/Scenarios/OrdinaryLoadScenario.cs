@@ -9,12 +9,12 @@ internal sealed class OrdinaryLoadScenario(bool withPeers) : Scenario
     private const int Servers = 3;
     private const int Megabytes = 512;
     private const int Rate = 300;
-    private const int JoinSeconds = 3;
     private const int WarmUpSeconds = 25;
     private const int Intervals = 3;
     private const int IntervalSeconds = 5;
     private const int StepsPerSecond = 10;
 
+    private static readonly TimeSpan LastValueWaitMax = TimeSpan.FromSeconds(10);
     private static readonly HttpClient Http = new();
 
     public override string Name => "ordinary";
@@ -33,7 +33,7 @@ internal sealed class OrdinaryLoadScenario(bool withPeers) : Scenario
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
         progress("the tracker");
-        var ours = await MeasureAsync(seed => seed is null ? [HubProgram.Ours] : [HubProgram.Ours, seed], store: null);
+        var ours = await MeasureTrackerAsync();
         var redis = withPeers ? await MeasureRedisAsync(progress) : null;
         return [.. LinesOf("even", isBursty: false), .. LinesOf("bursts", isBursty: true)];
 
@@ -56,56 +56,39 @@ internal sealed class OrdinaryLoadScenario(bool withPeers) : Scenario
         }
     }
 
+    private static Task<HubProcess> StartServerAsync(string[] arguments) => HubProcess.StartOnOneCpuAsync(arguments, Megabytes);
+
+    private static async Task<List<Cost>> MeasureTrackerAsync()
+    {
+        await using var cluster = await HubCluster.StartTrackerAsync(Servers, StartServerAsync);
+        return await MeasureAsync(cluster);
+    }
+
     private static async Task<List<Cost>?> MeasureRedisAsync(Action<string> progress)
     {
-        var port = Ports.Free();
-        using var redis = RedisStore.StartServer(port);
-        try
-        {
-            progress("Redis");
-            return redis is null ? null : await MeasureAsync(_ => [HubProgram.Redis, $"{port}"], redis);
-        }
-        finally
-        {
-            redis?.Kill();
-        }
+        progress("Redis");
+        await using var cluster = await HubCluster.StartRedisAsync(Servers, StartServerAsync);
+        return cluster is null ? null : await MeasureAsync(cluster);
     }
 
-    private static async Task<List<Cost>> MeasureAsync(Func<string?, string[]> argumentsForSeed, Process? store)
+    private static async Task<List<Cost>> MeasureAsync(HubCluster cluster)
     {
-        List<HubProcess> servers = [];
-        try
-        {
-            while (servers.Count < Servers)
-            {
-                string[] arguments = [PresenceHubProgram.Name, .. argumentsForSeed(servers.FirstOrDefault()?.Node)];
-                servers.Add(await HubProcess.StartOnOneCpuAsync(arguments, Megabytes));
-            }
+        using var crowd = new UpdatingCrowd(Senders.Metas);
+        for (var number = 0; number < UpdatingCrowd.Size; number++)
+            await crowd.JoinAsync(number, cluster.Servers[number % Servers]);
+        Update(crowd, WarmUpSeconds / 2, isBursty: true);
+        Update(crowd, WarmUpSeconds - (WarmUpSeconds / 2), isBursty: false);
 
-            using var crowd = new UpdatingCrowd(Senders.Metas);
-            for (var number = 0; number < UpdatingCrowd.Size; number++)
-                await crowd.JoinAsync(number, servers[number % Servers]);
-            await Task.Delay(TimeSpan.FromSeconds(JoinSeconds));
-            Update(crowd, WarmUpSeconds / 2, isBursty: true);
-            Update(crowd, WarmUpSeconds - (WarmUpSeconds / 2), isBursty: false);
+        List<Cost> costs = [];
+        while (costs.Count < 2 * Intervals)
+            costs.Add(await MeasureIntervalAsync(crowd, cluster, isBursty: costs.Count % 2 == 1));
 
-            List<Cost> costs = [];
-            while (costs.Count < 2 * Intervals)
-                costs.Add(await MeasureIntervalAsync(crowd, servers, store, isBursty: costs.Count % 2 == 1));
-
-            await Task.Delay(TimeSpan.FromSeconds(2));
-            return crowd.Stale == 0
-                ? costs
-                : throw new InvalidOperationException($"{crowd.Stale} clients lack the last value of a member.");
-        }
-        finally
-        {
-            foreach (var server in servers)
-                await server.DisposeAsync();
-        }
+        return SpinWait.SpinUntil(() => crowd.Stale == 0, LastValueWaitMax)
+            ? costs
+            : throw new InvalidOperationException($"{crowd.Stale} clients lack the last value of a member.");
     }
 
-    private static async Task<Cost> MeasureIntervalAsync(UpdatingCrowd crowd, List<HubProcess> servers, Process? store, bool isBursty)
+    private static async Task<Cost> MeasureIntervalAsync(UpdatingCrowd crowd, HubCluster cluster, bool isBursty)
     {
         var before = await ReadAsync();
         Update(crowd, IntervalSeconds, isBursty);
@@ -120,11 +103,11 @@ internal sealed class OrdinaryLoadScenario(bool withPeers) : Scenario
         async Task<(double Server, double Store, double Bytes)> ReadAsync()
         {
             var allocated = await Task.WhenAll(
-                servers.Select(server => Http.GetStringAsync(new Uri(server.Url, PresenceHubProgram.AllocatedPath)))
+                cluster.Servers.Select(server => Http.GetStringAsync(new Uri(server.Url, PresenceHubProgram.AllocatedPath)))
             );
             return (
-                servers.Average(server => server.ProcessorTime.TotalSeconds),
-                store is null ? 0 : HubProcess.TimeOf(store).TotalSeconds,
+                cluster.Servers.Average(server => server.ProcessorTime.TotalSeconds),
+                cluster.RedisProcessorTime.TotalSeconds,
                 allocated.Average(bytes => double.Parse(bytes, CultureInfo.InvariantCulture))
             );
         }

@@ -110,7 +110,7 @@ internal sealed class SmallScenario(
     private async Task<ScenarioLine[]> CompareAsync(Run run, Action<string> progress)
     {
         progress($"{run.Name}, the tracker");
-        var ours = await MeasureAsync(run, seed => seed is null ? [HubProgram.Ours] : [HubProgram.Ours, seed]);
+        var ours = await MeasureTrackerAsync(run);
         foreach (var error in ours.Disconnects.Distinct())
             progress($"an observer was disconnected: {error}");
         var redis = withPeers ? await MeasureRedisAsync(run, progress) : null;
@@ -140,42 +140,22 @@ internal sealed class SmallScenario(
             };
     }
 
+    private Task<HubProcess> StartServerAsync(string[] arguments) => HubProcess.StartSmallAsync(arguments, Cpus, Megabytes, _precompiled);
+
+    private async Task<Result> MeasureTrackerAsync(Run run)
+    {
+        await using var cluster = await HubCluster.StartTrackerAsync(serverCount, StartServerAsync);
+        return await RunClientsAsync(run, cluster.Servers);
+    }
+
     private async Task<Result?> MeasureRedisAsync(Run run, Action<string> progress)
     {
-        var port = Ports.Free();
-        using var redis = RedisStore.StartServer(port);
-        try
-        {
-            progress($"{run.Name}, Redis");
-            return redis is null ? null : await MeasureAsync(run, _ => [HubProgram.Redis, $"{port}"]);
-        }
-        finally
-        {
-            redis?.Kill();
-        }
+        progress($"{run.Name}, Redis");
+        await using var cluster = await HubCluster.StartRedisAsync(serverCount, StartServerAsync);
+        return cluster is null ? null : await RunClientsAsync(run, cluster.Servers);
     }
 
-    private async Task<Result> MeasureAsync(Run run, Func<string?, string[]> argumentsForSeed)
-    {
-        List<HubProcess> servers = [];
-        try
-        {
-            while (servers.Count < serverCount)
-            {
-                string[] arguments = [PresenceHubProgram.Name, .. argumentsForSeed(servers.FirstOrDefault()?.Node)];
-                servers.Add(await HubProcess.StartSmallAsync(arguments, Cpus, Megabytes, _precompiled));
-            }
-
-            return await RunClientsAsync(run, servers);
-        }
-        finally
-        {
-            foreach (var server in servers)
-                await server.DisposeAsync();
-        }
-    }
-
-    private async Task<Result> RunClientsAsync(Run run, List<HubProcess> servers)
+    private async Task<Result> RunClientsAsync(Run run, IReadOnlyList<HubProcess> servers)
     {
         using var crowd = new UpdatingCrowd(run.Senders);
         await using var quiet = new RoomObservers(listens: false);
