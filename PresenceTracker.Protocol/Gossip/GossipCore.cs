@@ -47,6 +47,8 @@ public sealed class GossipCore
     /// <summary>The number of digest rounds so far.</summary>
     public long Rounds => _rounds.Count;
 
+    internal bool HasPeers => _state.Peers.Count > 0;
+
     /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The caller must execute them in order.</summary>
     /// <param name="now">Must not be earlier than in a previous call.</param>
     public void Handle(GossipInput input, MonotonicTime now, List<GossipEffect> effects)

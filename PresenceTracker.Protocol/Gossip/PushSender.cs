@@ -13,6 +13,9 @@ internal sealed class PushSender(GossipState state)
     public static readonly TimeSpan FrameInterval = TimeSpan.FromMilliseconds(40);
 
     private readonly List<ReplicaChanges> _collected = [];
+
+    // The size of each delta that is being sent.
+    private readonly List<int> _sizes = [];
     private int _collectedBytes;
     private ulong? _timer;
     private bool _isDeparting;
@@ -80,6 +83,10 @@ internal sealed class PushSender(GossipState state)
     private void Send(ReadOnlySpan<ReplicaChanges> deltas, bool fitsInFrame, GossipStep step)
     {
         state.InFlight.OnSent(step.Now);
+        _sizes.Clear();
+        foreach (var delta in deltas)
+            _sizes.Add(ChangesSize.Of(delta));
+
         for (var i = 0; i < state.Peers.Count; i++)
         {
             if (state.Peers[i] is { IsSuspect: false } peer)
@@ -87,18 +94,16 @@ internal sealed class PushSender(GossipState state)
         }
     }
 
-    private static void SendTo(Peer peer, ReadOnlySpan<ReplicaChanges> deltas, bool asFrame, GossipStep step)
+    private void SendTo(Peer peer, ReadOnlySpan<ReplicaChanges> deltas, bool asFrame, GossipStep step)
     {
         var frame = asFrame ? ImmutableArray.CreateBuilder<GossipMessage.Push>(deltas.Length) : null;
-        foreach (var delta in deltas)
+        for (var i = 0; i < deltas.Length && peer.Window.Reserve(_sizes[i], step.Now) is > 0 and var number; i++)
         {
-            if (peer.Window.Reserve(ChangesSize.Of(delta), step.Now) is not (> 0 and var number))
-                break;
-
+            var push = new GossipMessage.Push(number, deltas[i]);
             if (frame is null)
-                step.Send(peer.Id, new GossipMessage.Push(number, delta));
+                step.Send(peer.Id, push);
             else
-                frame.Add(new GossipMessage.Push(number, delta));
+                frame.Add(push);
         }
 
         if (frame is { Count: > 0 })

@@ -21,18 +21,21 @@ internal sealed class BatchWindow(PresenceHubOptions options, ProcessLoad load, 
     /// <summary>The window that the number of subscribers demands.</summary>
     public TimeSpan ForSize(int subscribers) => Min(options.DiffWindowPerConnection * subscribers, options.DiffWindowMax);
 
+    /// <summary>Whether a topic's next batch is its first after a quiet period.</summary>
     /// <param name="idle">The time since the topic's previous batch.</param>
     /// <param name="lastChanges">The number of changes in that batch.</param>
+    public bool IsQuiet(TimeSpan idle, int lastChanges) =>
+        // A topic's shed updates arrive together, and the pause between them must not look like a quiet topic.
+        idle > QuietPeriod + (lastChanges > 1 ? load.Latest.SheddingInterval : TimeSpan.Zero);
+
+    /// <summary>Whether a topic writes through <see cref="ProcessLoad.Writers"/>. A quiet one skips that on a busy node.</summary>
+    public bool QueuesWrites(bool isQuiet) => options.HasDefaultDiffWindow && load.HasWriteBacklog && !(isQuiet && load.IsBusy());
+
     /// <returns>The next tick, or null if the topic follows its own window.</returns>
-    public Task? NextTick(int subscribers, TimeSpan idle, int lastChanges)
+    public Task? NextTick(int subscribers, bool isQuiet)
     {
         var length = Min(Tick, options.DiffWindowMax);
-        if (subscribers == 0 || !options.HasDefaultDiffWindow || ForSize(subscribers) >= length)
-            return null;
-
-        // A topic's shed updates arrive together, and the pause between them must not look like a quiet topic.
-        var quietPeriod = QuietPeriod + (lastChanges > 1 ? load.Latest.SheddingInterval : TimeSpan.Zero);
-        if (idle > quietPeriod || !load.IsBusy())
+        if (isQuiet || subscribers == 0 || !options.HasDefaultDiffWindow || ForSize(subscribers) >= length || !load.IsBusy())
             return null;
 
         lock (_gate)

@@ -154,7 +154,8 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
         for (long? sentAt = null; await next.ConfigureAwait(false); diffs = new(capacity: 1))
         {
             var window = feeds.Window.ForSize(_batchedSubscribers);
-            if (sentAt is { } last && feeds.Window.NextTick(_batchedSubscribers, Clock.GetElapsedTime(last), lastChanges) is { } tick)
+            var isQuiet = sentAt is not { } last || feeds.Window.IsQuiet(Clock.GetElapsedTime(last), lastChanges);
+            if (feeds.Window.NextTick(_batchedSubscribers, isQuiet) is { } tick)
             {
                 await tick.ConfigureAwait(false);
             }
@@ -170,7 +171,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
             // A tick or a node's failure affects all topics at once, and each write holds a buffer until it is sent. So the topics queue.
             if (feeds.Tracker.Protection.Latest.Heap != HeapState.HasRoom)
                 await feeds.Tracker.Protection.LowPriority.YieldAsync().ConfigureAwait(false);
-            else if (feeds.Options.HasDefaultDiffWindow && feeds.Tracker.Load.HasWriteBacklog)
+            else if (feeds.Window.QueuesWrites(isQuiet))
                 await feeds.Tracker.Load.Writers.YieldAsync().ConfigureAwait(false);
 
             var now = Clock.GetTimestamp();

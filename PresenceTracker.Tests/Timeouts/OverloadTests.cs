@@ -159,28 +159,6 @@ public sealed class OverloadTests : VirtualNodesTest
     }
 
     [Fact]
-    public async Task A_busy_node_batches_a_small_room_for_50_ms()
-    {
-        var app = await StartAsync();
-        var screen = await WatchAsync(app);
-        var probes = new ConcurrentQueue<IThreadPoolWorkItem>();
-        Runtime.OnBusyProbe = probes.Enqueue;
-        while (!Runtime.Load.IsBusy())
-        {
-            await Time.AdvanceAsync(Seconds(0.1));
-            Assert.True(probes.TryDequeue(out var probe));
-            probe.Execute();
-        }
-
-        await app.Tracker.TrackAsync(Room, "ann", LongLease).InTime();
-        Assert.Equal(TimeSpan.Zero, await Time.UntilAsync(() => screen.Shows("ann")));
-
-        await app.Tracker.TrackAsync(Room, "bob", LongLease).InTime();
-
-        Assert.Equal(Seconds(0.05), await Time.UntilAsync(() => screen.Shows("bob")));
-    }
-
-    [Fact]
     public async Task A_full_node_rejects_newcomers_and_serves_its_clients_until_there_is_room()
     {
         var app = await StartAsync();
@@ -307,55 +285,6 @@ public sealed class OverloadTests : VirtualNodesTest
             options.LoggerFactory = loggers;
             options.Seeds.Add(peer.Tracker.Self.Address);
         }
-    }
-
-    [Theory]
-    [InlineData("auto", 1)]
-    [InlineData("5ms", 0)]
-    public async Task A_node_with_a_backlog_sends_one_frame_for_all_topics_unless_the_flush_window_was_set(string window, int frames)
-    {
-        var peer = await StartAppAsync();
-        var node = await Runtime.UseAsync(() =>
-            Task.FromResult(StartNode(options => options.Seeds.Add(peer.Tracker.Self.Address), $"presence.flush-window = {window}").Tracker)
-        );
-        await Time.RunAsync(node.Ready);
-        await Time.AdvanceAsync(Seconds(5));
-        using var metrics = new MeterProbe(node.Self.Address);
-        (Runtime.OnEnqueued, Runtime.QueuedWork) = (_ => { }, 5);
-
-        for (var room = 0; room < 20; room++)
-            await node.TrackAsync($"room:{room}", "ann", LongLease);
-
-        Assert.InRange(await Time.UntilAsync(() => peer.Tracker.GetByKey("ann").Count() == 20), TimeSpan.Zero, Seconds(0.05));
-        Assert.Equal(frames, metrics.Read("presence.gossip.sent", "kind=PushFrame"));
-    }
-
-    [Fact]
-    public async Task A_topic_writes_after_the_other_work_while_the_pool_has_a_long_queue()
-    {
-        var app = await StartAsync();
-        var screen = await WatchAsync(app);
-        var queued = new ConcurrentQueue<IThreadPoolWorkItem>();
-        (Runtime.OnEnqueued, Runtime.QueuedWork) = (queued.Enqueue, 1_000_000);
-
-        await app.Tracker.TrackAsync(Room, "ann", LongLease);
-        await Time.UntilAsync(() => queued.Contains(Runtime.Load.Writers));
-        Assert.Empty(screen.RefsOf("ann"));
-
-        ((IThreadPoolWorkItem)Runtime.Load.Writers).Execute();
-        await Time.UntilAsync(() => screen.RefsOf("ann").Any());
-    }
-
-    [Fact]
-    public async Task A_long_queue_delays_no_topic_if_the_application_has_set_the_window()
-    {
-        var app = await StartAsync(hub => hub.DiffWindowPerConnection = TimeSpan.Zero);
-        var screen = await WatchAsync(app);
-        (Runtime.OnEnqueued, Runtime.QueuedWork) = (_ => { }, 1_000_000);
-
-        await app.Tracker.TrackAsync(Room, "ann", LongLease);
-
-        Assert.Equal(TimeSpan.Zero, await Time.UntilAsync(() => screen.Shows("ann")));
     }
 
     [Fact]

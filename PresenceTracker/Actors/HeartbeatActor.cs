@@ -21,6 +21,8 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerAct
 
     private bool _hasBacklog;
 
+    private bool CollectsFrames => Runtime.Settings.FixedFlushWindow is null && _part.Core.HasPeers;
+
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -31,7 +33,7 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerAct
                 _senders.OnReceived(envelope);
                 message = new GossipInput.MessageReceived(envelope.From, envelope.Message);
                 break;
-            case GossipInput.LocalChange change when Runtime.Settings.FixedFlushWindow is null && (_hasBacklog || Runtime.Load.HasBacklog):
+            case GossipInput.LocalChange change when CollectsFrames && (_hasBacklog || Runtime.Load.HasBacklog):
                 WatchBacklog();
                 message = change with { IsNodeBusy = true };
                 break;

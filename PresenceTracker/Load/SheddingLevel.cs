@@ -57,17 +57,11 @@ internal sealed class SheddingLevel
         _wantedMs = Math.Clamp(_wantedMs * Math.Clamp(1 + (Gain * (load - 1)), ShrinkMax, GrowthMax), IntervalsMs[0], IntervalsMs[^1]);
 
         // Short waits at a long interval only show that shedding works.
-        var relief = _idleSamples == IdleSamplesMin ? ReliefWhileIdle : Relief;
-        _pressure = Math.Clamp(
-            _pressure
-                + (
-                    isSlow ? 1
-                    : _wantedMs > IntervalsMs[0] ? 0
-                    : -relief
-                ),
-            0,
-            PressureMax
-        );
+        if (isSlow)
+            _pressure = Math.Min(_pressure + 1, PressureMax);
+        else if (_wantedMs <= IntervalsMs[0])
+            _pressure = Math.Max(_pressure - (_idleSamples == IdleSamplesMin ? ReliefWhileIdle : Relief), 0);
+
         Interval = _pressure > 1 ? TimeSpan.FromMilliseconds(IntervalsMs.MinBy(ms => Math.Abs(ms - _wantedMs))) : TimeSpan.Zero;
         IsSustained = Interval > TimeSpan.Zero && (IsSustained || (isSlow && now - _notSheddingAt >= SustainedAfter));
     }

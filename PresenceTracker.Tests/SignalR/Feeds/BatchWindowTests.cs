@@ -9,8 +9,6 @@ public sealed class BatchWindowTests
 {
     private const int Subscribers = 10;
 
-    private static readonly TimeSpan Recently = TimeSpan.FromMilliseconds(10);
-
     private readonly FakeTimeProvider _time = new();
 
     [Theory]
@@ -20,14 +18,14 @@ public sealed class BatchWindowTests
     {
         var window = OnBusyNode(new() { DiffWindowMax = TimeSpan.FromMilliseconds(maxMs) });
 
-        var tick = window.NextTick(Subscribers, Recently, lastChanges: 1)!;
+        var tick = window.NextTick(Subscribers, isQuiet: false)!;
         _time.Advance(TimeSpan.FromMilliseconds(expectedMs - 1));
-        Assert.Same(tick, window.NextTick(2 * Subscribers, Recently, lastChanges: 5));
+        Assert.Same(tick, window.NextTick(2 * Subscribers, isQuiet: false));
         Assert.False(tick.IsCompleted);
 
         _time.Advance(TimeSpan.FromMilliseconds(1));
         Assert.True(tick.IsCompleted);
-        Assert.False(window.NextTick(Subscribers, Recently, lastChanges: 1)!.IsCompleted);
+        Assert.False(window.NextTick(Subscribers, isQuiet: false)!.IsCompleted);
     }
 
     [Theory]
@@ -38,7 +36,7 @@ public sealed class BatchWindowTests
     {
         var window = OnBusyNode(new() { DiffWindowPerConnection = TimeSpan.FromMicroseconds(perConnectionMicroseconds) });
 
-        Assert.Null(window.NextTick(Subscribers, Recently, lastChanges: 5));
+        Assert.Null(window.NextTick(Subscribers, isQuiet: false));
         Assert.Equal(expectedMs, window.ForSize(Subscribers).TotalMilliseconds);
     }
 
@@ -47,13 +45,13 @@ public sealed class BatchWindowTests
     {
         var pool = new VirtualThreadPool();
         var window = new BatchWindow(new PresenceHubOptions(), pool.Load, _time);
-        Assert.Null(window.NextTick(Subscribers, Recently, lastChanges: 5));
+        Assert.Null(window.NextTick(Subscribers, isQuiet: false));
 
         pool.Run(TimeSpan.FromSeconds(1), delayMs: () => 5);
-        Assert.NotNull(window.NextTick(Subscribers, Recently, lastChanges: 5));
+        Assert.NotNull(window.NextTick(Subscribers, isQuiet: false));
 
         pool.Run(TimeSpan.FromSeconds(1.1), delayMs: () => 0.1);
-        Assert.Null(window.NextTick(Subscribers, Recently, lastChanges: 5));
+        Assert.Null(window.NextTick(Subscribers, isQuiet: false));
     }
 
     [Fact]
@@ -61,10 +59,12 @@ public sealed class BatchWindowTests
     {
         var window = OnBusyNode(new());
 
-        Assert.Null(window.NextTick(2_000, Recently, lastChanges: 5));
+        Assert.Null(window.NextTick(2_000, isQuiet: false));
         Assert.Equal(200, window.ForSize(2_000).TotalMilliseconds);
-        Assert.Null(window.NextTick(Subscribers, TimeSpan.FromMilliseconds(201), lastChanges: 1));
-        Assert.Null(window.NextTick(subscribers: 0, Recently, lastChanges: 5));
+        Assert.False(window.IsQuiet(TimeSpan.FromMilliseconds(200), lastChanges: 1));
+        Assert.True(window.IsQuiet(TimeSpan.FromMilliseconds(201), lastChanges: 1));
+        Assert.Null(window.NextTick(Subscribers, isQuiet: true));
+        Assert.Null(window.NextTick(subscribers: 0, isQuiet: false));
     }
 
     private BatchWindow OnBusyNode(PresenceHubOptions options) => new(options, VirtualThreadPool.Busy().Load, _time);
