@@ -169,6 +169,7 @@ internal sealed class Listener : IDisposable
         else if (_transport is Transport.HubEventStream or Transport.HubLongPoll)
         {
             using var negotiated = await _http.PostAsync($"{hub}/negotiate?negotiateVersion=1", null);
+            negotiated.EnsureSuccessStatusCode();
             _poll = $"{hub}?id={(await negotiated.Content.ReadFromJsonAsync<JsonObject>())!["connectionToken"]}";
             if (_transport == Transport.HubEventStream)
                 _http.DefaultRequestHeaders.Accept.Add(new("text/event-stream"));
