@@ -18,6 +18,7 @@ internal sealed class PushSender(GossipState state)
     private readonly List<int> _sizes = [];
     private int _collectedBytes;
     private ulong? _timer;
+    private MonotonicTime _intervalEnd;
     private bool _isDeparting;
 
     public void OnLocalChange(GossipInput.LocalChange change, GossipStep step)
@@ -45,10 +46,10 @@ internal sealed class PushSender(GossipState state)
         foreach (var delta in change.Deltas)
             Collect(delta, step);
 
-        // The first change after a quiet interval never waits.
+        // The first change after a quiet interval never waits. Later ones check the time, because the timer can be late.
         if (!mayWait)
             Flush(step);
-        else if (_timer is null)
+        else if (_timer is null || step.Now >= _intervalEnd)
             BeginInterval(step);
     }
 
@@ -113,6 +114,7 @@ internal sealed class PushSender(GossipState state)
     private void BeginInterval(GossipStep step)
     {
         Flush(step);
+        _intervalEnd = step.Now + FrameInterval;
         _timer = step.Schedule(new GossipTimer.FrameDue(state.Tokens.Next()), FrameInterval);
     }
 

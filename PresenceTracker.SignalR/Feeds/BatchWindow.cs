@@ -29,7 +29,11 @@ internal sealed class BatchWindow(PresenceHubOptions options, ProcessLoad load, 
         idle > QuietPeriod + (lastChanges > 1 ? load.Latest.SheddingInterval : TimeSpan.Zero);
 
     /// <summary>Whether a topic writes through <see cref="ProcessLoad.Writers"/>. A quiet one skips that on a busy node.</summary>
-    public bool QueuesWrites(bool isQuiet) => options.HasDefaultDiffWindow && load.HasWriteBacklog && !(isQuiet && load.IsBusy());
+    public bool QueuesWrites(bool isQuiet) =>
+        options.HasDefaultDiffWindow
+        && options.DiffWindowMax >= Tick + ProcessLoad.WriterWaitMax
+        && load.HasWriteBacklog
+        && !(isQuiet && load.IsBusy());
 
     /// <returns>The next tick, or null if the topic follows its own window.</returns>
     public Task? NextTick(int subscribers, bool isQuiet)

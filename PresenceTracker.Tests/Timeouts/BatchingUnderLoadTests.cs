@@ -61,10 +61,14 @@ public sealed class BatchingUnderLoadTests : VirtualNodesTest
         await Time.UntilAsync(() => screen.RefsOf("ann").Any());
     }
 
-    [Fact]
-    public async Task A_long_queue_delays_no_topic_if_the_application_has_set_the_window()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_long_queue_delays_no_topic_if_the_application_has_set_the_window(bool setsMaximum)
     {
-        var app = await StartAsync(hub => hub.DiffWindowPerConnection = TimeSpan.Zero);
+        var app = await StartAsync(
+            setsMaximum ? hub => hub.DiffWindowMax = Seconds(0.01) : hub => hub.DiffWindowPerConnection = TimeSpan.Zero
+        );
         var screen = await WatchAsync(app);
         (Runtime.OnEnqueued, Runtime.QueuedWork) = (_ => { }, 1_000_000);
 

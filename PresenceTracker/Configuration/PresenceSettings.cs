@@ -160,7 +160,8 @@ public sealed partial class PresenceSettings
 
     /// <summary>
     /// How long a burst of presence changes is batched before it is sent to other nodes. 0 to 1 second. Default: <c>auto</c>, which batches
-    /// for 5 ms, rising to at most 400 ms while many nodes are busy. With <c>auto</c>, this property always returns 5 ms.
+    /// for 5 ms, rising to at most 400 ms while many nodes are busy. With <c>auto</c>, a busy node also collects the changes for each peer
+    /// for up to 40 ms, and this property always returns 5 ms.
     /// </summary>
     public TimeSpan FlushWindow => FixedFlushWindow ?? AutoFlushWindowMin;
 

@@ -10,6 +10,8 @@ namespace PresenceTracker.Load;
 /// </summary>
 internal sealed class ProcessLoad
 {
+    public static readonly TimeSpan WriterWaitMax = TimeSpan.FromMilliseconds(100);
+
     // A waiting client uses memory too.
     private const int WaitingMax = 200;
 
@@ -24,7 +26,6 @@ internal sealed class ProcessLoad
 
     // Other work may leave no CPU time, and a caller's next message may be a leave.
     private static readonly TimeSpan LowPriorityWaitMax = TimeSpan.FromSeconds(4);
-    private static readonly TimeSpan WriterWaitMax = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SampleInterval = TimeSpan.FromMilliseconds(250);
     private static readonly Lock SharedGate = new();

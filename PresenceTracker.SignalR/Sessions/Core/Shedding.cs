@@ -7,8 +7,8 @@ namespace PresenceTracker.SignalR.Sessions.Core;
 internal readonly record struct Shedding(TimeSpan Interval, DateTimeOffset UtcNow)
 {
     /// <summary>
-    /// All nodes publish a topic's updates at the same point of the interval, so that its clients get them in one or two diffs. Different
-    /// topics are spread over the interval.
+    /// Nodes with the same interval publish a topic's updates at the same point of it, so that its clients get them in one or two diffs.
+    /// Different topics are spread over the interval.
     /// </summary>
     public TimeSpan UntilDue(string topic) =>
         Interval - TimeSpan.FromTicks((UtcNow.UtcTicks + (long)(StableHash.Of(topic) >> 32)) % Interval.Ticks);

@@ -43,6 +43,16 @@ public sealed class PushFrameTests
     }
 
     [Fact]
+    public void A_change_sends_the_frame_if_its_timer_is_late()
+    {
+        CollectTwoShards();
+        _core.Pause(TimeSpan.FromMilliseconds(40));
+
+        Assert.Equal([B], ChangeWhileBusy(shard: 3, to: 1).Receivers<GossipMessage.PushFrame>());
+        Assert.Empty(ChangeWhileBusy(shard: 4, to: 1));
+    }
+
+    [Fact]
     public void A_departing_node_sends_its_frame_and_collects_no_more()
     {
         CollectTwoShards();
