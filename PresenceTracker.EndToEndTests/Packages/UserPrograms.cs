@@ -1,5 +1,6 @@
 using System.Formats.Tar;
 using System.Text.RegularExpressions;
+using System.Xml.Linq;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using PresenceTracker.Tests.Docs;
 
@@ -214,11 +215,17 @@ internal sealed partial class UserPrograms
             CopySources(folder, Path.Combine(target, folder.Name));
     }
 
-    private void UsePackageReferences(string project) =>
-        File.WriteAllText(
-            project,
-            ReferenceToProject().Replace(File.ReadAllText(project), reference => _referenceTo(reference.Groups[1].Value))
-        );
+    // Outside the repository, a project also needs the versions that Directory.Packages.props sets for other packages.
+    private void UsePackageReferences(string project)
+    {
+        var versions = XDocument
+            .Load(Path.Combine(Repository.Root, "Directory.Packages.props"))
+            .Descendants("PackageVersion")
+            .ToDictionary(package => package.Attribute("Include")!.Value, package => package.Attribute("Version")!.Value);
+        var text = ReferenceWithoutVersion()
+            .Replace(File.ReadAllText(project), reference => $"{reference.Value} Version=\"{versions[reference.Groups[1].Value]}\"");
+        File.WriteAllText(project, ReferenceToProject().Replace(text, reference => _referenceTo(reference.Groups[1].Value)));
+    }
 
     /// <returns>The folders of the projects.</returns>
     private List<string> Create()
@@ -371,4 +378,7 @@ internal sealed partial class UserPrograms
 
     [GeneratedRegex("""<ProjectReference Include="[^"]*/([\w.]+)\.csproj" />""")]
     private static partial Regex ReferenceToProject();
+
+    [GeneratedRegex("""<PackageReference Include="([\w.]+)"(?= />)""")]
+    private static partial Regex ReferenceWithoutVersion();
 }
