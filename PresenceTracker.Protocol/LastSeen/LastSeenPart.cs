@@ -257,11 +257,16 @@ public sealed class LastSeenPart
             Replace(key, listedAt, aliveAt, hasTimedOut: aliveAt < now, now);
     }
 
-    // A row from well before the leave is either its report, if this node saw the leave late, or that of the user's other device. In the
-    // second case, a later report would have replaced it once one is due.
-    private bool IsReportOf(SeenLeave seen, LastSeenValue row) =>
-        seen.At <= row.LeftAt + SameLeaveWithin
-        || (row.Rank >= seen.Since && seen.At <= row.LeftAt + _options.SilenceMax.Ticks && _utcNow() - seen.At > ReportDueWithin);
+    private bool IsReportOf(SeenLeave seen, LastSeenValue row) => seen.At <= row.LeftAt + SameLeaveWithin || IsTimeoutSeenLate(seen, row);
+
+    // A timeout from well before the leave is either its report, if this node saw the leave late, or that of the user's other device. In
+    // the second case, a later report would have replaced it once one is due, unless the user's node has fallen silent.
+    private bool IsTimeoutSeenLate(SeenLeave seen, LastSeenValue row) =>
+        row.IsTimeout
+        && row.Rank >= seen.Since
+        && seen.At <= row.LeftAt + _options.SilenceMax.Ticks
+        && _utcNow() - seen.At > ReportDueWithin
+        && _silentNodes.SilentSince(seen.Node) is null;
 
     private void AwaitReport(string key, SeenLeave leave, long now)
     {

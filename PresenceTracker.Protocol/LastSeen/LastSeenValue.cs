@@ -20,6 +20,9 @@ public readonly record struct LastSeenValue(long Rank, long At)
 
     internal bool IsErased => At == 0 && Rank > 0;
 
+    // Leaves at the same moment raise the rank by a tick each.
+    internal bool IsTimeout => At > 0 && Rank - At > TimeSpan.TicksPerMillisecond;
+
     // A tombstone wins a tie, so that no copy of the erased time returns under the tombstone's rank.
     internal static LastSeenValue Max(LastSeenValue one, LastSeenValue other) =>
         (one.Rank, one.IsErased, one.At).CompareTo((other.Rank, other.IsErased, other.At)) >= 0 ? one : other;

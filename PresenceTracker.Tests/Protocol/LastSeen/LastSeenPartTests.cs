@@ -108,6 +108,22 @@ public sealed class LastSeenPartTests : IPartContext
         Assert.Null(_part.Find("ann"));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_leave_counts_instead_of_an_earlier_one_if_its_node_crashes_before_reporting_it(bool wasEarlierOneTimeout)
+    {
+        Receive(new(Rank: Start, At: wasEarlierOneTimeout ? Start - (10 * Second) : Start));
+        var leftAt = _now += 15 * Second;
+        Leave(Peer, LeaveReason.Untracked);
+
+        if (wasEarlierOneTimeout)
+            _part.Receive(new MembershipEffect.NodeSuspected(Peer), this);
+        _now += 4 * Second;
+
+        Assert.Equal(leftAt, _part.Find("ann"));
+    }
+
     void IPartContext.Execute(object effect) { }
 
     void IPartContext.Schedule(object message, TimeSpan after) { }
