@@ -82,6 +82,9 @@ internal abstract class Checker
     /// <param name="before">The number of the previous message received from that sender, or 0.</param>
     public virtual void Delivered(SimulatedNode node, NodeId from, int number, int before) { }
 
+    /// <summary>A node is about to handle another node's calls for leases.</summary>
+    public virtual void LeaseRequestReceiving(SimulatedNode node, LeaseMessage.LeaseRequest request) { }
+
     /// <summary>The overlay of a node is about to handle an input.</summary>
     public virtual void OverlayReceiving(SimulatedNode node, TopologyInput input) { }
 

@@ -8,7 +8,9 @@ internal sealed class LeaseHandoverChecker : Checker
 {
     // Longer than a link of this simulation is silent.
     private static readonly TimeSpan ReplicatedWithin = TimeSpan.FromSeconds(2.5);
-    private static readonly TimeSpan LastSeenTolerance = TimeSpan.FromSeconds(1);
+
+    // An offer makes a time late by the delay of one message, and a receiver that is silent for this long is replaced.
+    private static readonly TimeSpan OfferDelayMax = TimeSpan.FromSeconds(1);
 
     private readonly LookupTable<(ulong Process, string Key), bool> _everHeld = new();
     private readonly List<ulong> _losing = [];
@@ -45,6 +47,13 @@ internal sealed class LeaseHandoverChecker : Checker
                     throw Violation($"{node} shows {presence} offline ({reason})");
             }
         }
+    }
+
+    public override void LeaseRequestReceiving(SimulatedNode node, LeaseMessage.LeaseRequest request)
+    {
+        // A renewal counts from its arrival, which a silent link can delay until after its call has returned.
+        foreach (var renewal in request.Calls.Where(call => call is { IsEnd: false, IsUpdate: false }))
+            Leases[renewal.Id.Key].RenewalEndedAt = SimulatedTable.UtcNowOf(node);
     }
 
     public override void Reported(SimulatedNode node, KeyEvent report)
@@ -89,11 +98,11 @@ internal sealed class LeaseHandoverChecker : Checker
                 )
             )
             {
-                var error = node.LastSeen.Find(lease.Id.Key) - lease.SeenAt;
-                if (lease.IsInvisible ? error is not null : error is null || Math.Abs(error.Value) > LastSeenTolerance.Ticks)
-                    throw Violation(
-                        $"on {node}, {lease.Id} was last seen {error / TimeSpan.TicksPerMillisecond} ms after its last renewal"
-                    );
+                var seenAt = node.LastSeen.Find(lease.Id.Key);
+                var isAtRenewal = seenAt >= lease.RenewalBeganAt && seenAt <= lease.RenewalEndedAt + OfferDelayMax.Ticks;
+                var errorMs = (seenAt - lease.RenewalBeganAt) / TimeSpan.TicksPerMillisecond;
+                if (lease.IsInvisible ? seenAt is not null : !isAtRenewal)
+                    throw Violation($"on {node}, {lease.Id} was last seen {errorMs} ms after its last renewal began");
             }
         }
     }

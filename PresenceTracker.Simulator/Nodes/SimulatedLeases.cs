@@ -36,9 +36,14 @@ internal sealed class SimulatedLeases(SimulatedNode node) : SimulatedPart(node, 
         }
     }
 
-    protected override void Receive(object message) =>
+    protected override void Receive(object message)
+    {
+        if (message is LeaseEnvelope { Message: LeaseMessage.LeaseRequest request })
+            Node.Cluster.Check(checker => checker.LeaseRequestReceiving(Node, request));
+
         _part.Receive(
             message is LeaseEnvelope envelope ? new LeaseInput.MessageReceived(envelope.Sender, envelope.Message) : message,
             this
         );
+    }
 }

@@ -80,7 +80,7 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
 
     private WriteOperation.Track Renewal(ExpectedLease lease, SimulatedNode node, TimeSpan duration)
     {
-        (lease.Meta, lease.ExpiresAt, lease.SeenAt) = (NextMeta(), cluster.Events.Now + duration, SimulatedTable.UtcNowOf(node));
+        (lease.Meta, lease.ExpiresAt, lease.RenewalBeganAt) = (NextMeta(), cluster.Events.Now + duration, SimulatedTable.UtcNowOf(node));
         return new(lease.Id, node.NextRef(), lease.Meta, lease.LeaveGrace, OrUpdate: true, duration, lease.Since)
         {
             IsInvisible = lease.WasHidden ? true : null,
@@ -157,6 +157,8 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
         node.Forwarding.Write([operation], results =>
         {
             cluster.Trace.Write(node, $"gets {results?[0].Status} for {lease.Id}");
+            if (operation is WriteOperation.Track)
+                lease.RenewalEndedAt = SimulatedTable.UtcNowOf(node);
             if (results is null or [{ Status: TrackStatus.Unanswered }])
                 return;
 
@@ -168,9 +170,6 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
             if (isTakeover && duration >= Silence && !_stopping.Contains(node))
                 return;
 
-            // A slow renewal took effect at some time during its call.
-            if (operation is WriteOperation.Track && duration >= Silence)
-                lease.SeenAt += duration.Ticks / 2;
             var pause =
                 duration >= Silence ? TakeoverMax
                 : isTakeover ? Silence
@@ -191,8 +190,11 @@ internal sealed record ExpectedLease(PresenceId Id, bool IsInvisible, long Since
 
     public MonotonicTime ExpiresAt { get; set; }
 
-    /// <summary>The last renewal, in UTC ticks.</summary>
-    public long SeenAt { get; set; }
+    /// <summary>When the backend made its last renewal, in UTC ticks.</summary>
+    public long RenewalBeganAt { get; set; }
+
+    /// <summary>When that call returned, or when the renewal reached a holder if that was later, in UTC ticks.</summary>
+    public long RenewalEndedAt { get; set; }
 
     /// <summary>When the last call completed; null while its outcome is unknown.</summary>
     public MonotonicTime? WrittenAt { get; set; }

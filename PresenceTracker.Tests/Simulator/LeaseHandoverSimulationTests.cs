@@ -18,6 +18,11 @@ public sealed class LeaseHandoverSimulationTests
     [Fact]
     public void A_hidden_lease_does_not_come_back_when_its_first_receiver_stops_too() => AssertPasses(seed: 930);
 
+    [Theory]
+    [InlineData(1272)]
+    [InlineData(1977)]
+    public void A_renewal_that_is_relayed_over_a_silent_link_counts_from_its_arrival(ulong seed) => AssertPasses(seed);
+
     private static void AssertPasses(ulong seed)
     {
         var report = LeaseHandoverSimulation.Run(seed);
