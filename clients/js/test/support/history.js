@@ -351,7 +351,11 @@ export class History {
 
   #assertState(references) {
     assert.equal(this.#client.status, "connected", "the client is connected");
-    assert.equal(this.#network.sockets.filter(socket => socket.readyState !== 3).length, 1, "the client has one socket");
+    const sockets = this.#network.sockets.filter(socket => socket.readyState !== 3);
+    assert.equal(sockets.length, 1, "the client has one socket");
+
+    // A client cannot replace a connection that it has borrowed.
+    assert.ok(this.#world.isBorrowed || !sockets[0].isAskedToMove, "the client has moved");
     assert.deepEqual([...this.#unsettled], [], "every call has settled");
     references.forEach(reference => this.#assertTopic(reference));
     const entriesOf = topic => (this.#denied.has(topic) ? undefined : references.find(room => room.topic === topic).state);

@@ -50,7 +50,11 @@ export class Network {
 
   /** Asks the client to move, as a draining node does. */
   askToMove() {
-    this.sockets.findLast(socket => socket.readyState === 1)?.emit("presence_move");
+    const socket = this.sockets.findLast(({ readyState }) => readyState === 1);
+    if (socket) {
+      socket.isAskedToMove = true;
+      socket.emit("presence_move");
+    }
   }
 
   /** Returns a URL for a client that builds its own connections, which then use this network. */
@@ -87,6 +91,7 @@ class NetworkHubBuilder {
 class Socket {
   readyState = 0;
   isDead = false;
+  isAskedToMove = false;
   openViewIds = new Set();
   #network;
   #peer;
