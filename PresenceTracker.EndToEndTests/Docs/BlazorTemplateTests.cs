@@ -65,7 +65,7 @@ public sealed class BlazorTemplateTests(Chromium chromium) : IClassFixture<Chrom
     {
         var examples = Example.In(Reference).ToList();
         var html = examples[0].Text.Split("\n\n", count: 2);
-        var addClaim = Repository.Read(Reference).Split('`').Single(code => code.Contains("AddClaimAsync"));
+        var addClaim = Repository.Read("docs/guides/enrichment.md").Split('`').Single(code => code.Contains("AddClaimAsync("));
         var application = await TemplateApplication.CreateAsync("blazor", "--auth", "Individual");
         application.Paste(examples[1].Text);
         application.Paste("builder.Services.Configure<IdentityOptions>(options => options.SignIn.RequireConfirmedAccount = false);");
