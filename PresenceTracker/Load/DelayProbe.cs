@@ -18,6 +18,9 @@ internal sealed class DelayProbe(TimeProvider clock, IRuntimeSensor sensor, Time
     private long _finishedAt;
     private long _sampledAt;
 
+    /// <summary>The last sample's wait plus its pause, however short. A container's CPU limit shows mostly as short pauses.</summary>
+    public TimeSpan WaitAndPause { get; private set; }
+
     /// <summary>Starts or resumes sampling. The time since the previous sample counts neither as a pause nor as a wait.</summary>
     public void Start()
     {
@@ -34,8 +37,10 @@ internal sealed class DelayProbe(TimeProvider clock, IRuntimeSensor sensor, Time
             (_startedAt, pause) = (_startedAt + now - _sampledAt, TimeSpan.Zero);
         _sampledAt = now;
 
-        // Short pauses are ordinary garbage collections, which must not make an idle node shed updates.
         var wait = ProbeThreadPool(now);
+        WaitAndPause = pause > TimeSpan.Zero ? wait + pause : wait;
+
+        // Short pauses are ordinary garbage collections, which must not make an idle node shed updates.
         return pause >= ReadDelay.Min && pause > wait ? pause : wait;
     }
 

@@ -189,9 +189,9 @@ internal sealed class ProcessLoad
             if (Interlocked.Exchange(ref _hasPeerStalled, false) || delay >= ReadDelay.Min)
                 _lastStallAt = now;
 
-            // Paused connections prolong shedding. The diffs of a full node wait in the same queue, and must not start it.
-            var paused = _latest.SheddingInterval > TimeSpan.Zero ? LowPriority.Delay : TimeSpan.Zero;
-            _shedding.Record(delay, paused, now);
+            // These waits only prolong shedding. Short pauses, and the diffs of a full node in the low-priority queue, must not start it.
+            SheddingWaits? waits = _latest.SheddingInterval > TimeSpan.Zero ? new(_probe.WaitAndPause, LowPriority.Delay) : null;
+            _shedding.Record(delay, waits, now);
             var interval = Updates.Sample(delay, now) ? _shedding.Interval : TimeSpan.Zero;
             _latest = new(delay, _readDelay.Allowance(now), interval, _shedding.IsSustained, _heap.Sample(EstimateOwnBytes(), now))
             {

@@ -8,10 +8,15 @@ namespace PresenceTracker.Load;
 /// </summary>
 internal sealed class SheddingLevel
 {
-    // One sample changes the interval by at most these factors, so that a long garbage collection does not raise it to seconds.
-    private const double ShrinkMax = 5.0 / 6;
+    // One sample raises the interval by at most this factor, so that a long garbage collection does not raise it to seconds.
     private const double GrowthMax = 1.5;
-    private const double Gain = 0.25;
+
+    // A new interval takes effect only when the current one ends. With a higher gain, it swings between its limits.
+    private const double Gain = 0.1;
+
+    // The target for the wait of ordinary work grows with the interval, from 34 to 59 ms, because a longer interval gains ever less.
+    private const double TargetMsAtOneSecond = 45;
+    private const double TargetExponent = 0.2;
 
     // Shedding begins with the second slow sample, so that one garbage collection does not start it. It ends after 8 s at the shortest
     // interval without one, or sooner on an idle node, because the load returns as soon as it ends.
@@ -30,7 +35,10 @@ internal sealed class SheddingLevel
     private static readonly TimeSpan PausedTarget = TimeSpan.FromMilliseconds(300);
 
     // Longer than the shedding after a short burst, such as the start of the process.
-    private static readonly TimeSpan SustainedAfter = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan SlowSustainedAfter = TimeSpan.FromSeconds(10);
+
+    // Shedding that works keeps the waits short. This is longer than such a burst and the 15 s in which its shedding ends.
+    private static readonly TimeSpan SustainedAfter = TimeSpan.FromSeconds(30);
 
     private double _pressure;
     private double _wantedMs = IntervalsMs[0];
@@ -40,21 +48,21 @@ internal sealed class SheddingLevel
     /// <summary>Zero, or 250 ms to 4 s.</summary>
     public TimeSpan Interval { get; private set; }
 
-    /// <summary>Whether work has still waited too long ten seconds after the interval rose. Ends when that is zero again.</summary>
+    /// <summary>Whether the interval has been above zero for 30 s, or for 10 s with work still waiting too long. Ends with it.</summary>
     public bool IsSustained { get; private set; }
 
     /// <param name="delay">How long any work waits for the thread pool.</param>
-    /// <param name="paused">How long the connections whose updates are shed wait to be read.</param>
-    public void Record(TimeSpan delay, TimeSpan paused, MonotonicTime now)
+    /// <param name="waits">Null if the node has not been shedding. The next interval is then the shortest.</param>
+    public void Record(TimeSpan delay, SheddingWaits? waits, MonotonicTime now)
     {
         if (Interval == TimeSpan.Zero)
             _notSheddingAt = now;
 
-        var longest = paused > delay ? paused : delay;
+        var longest = waits?.Paused > delay ? waits.Value.Paused : delay;
         var isSlow = longest > SlowDelay;
         _idleSamples = longest < IdleDelay ? Math.Min(_idleSamples + 1, IdleSamplesMin) : 0;
-        var load = Math.Max(delay / SlowDelay, paused / PausedTarget);
-        _wantedMs = Math.Clamp(_wantedMs * Math.Clamp(1 + (Gain * (load - 1)), ShrinkMax, GrowthMax), IntervalsMs[0], IntervalsMs[^1]);
+        var change = waits is { } measured ? Math.Min(1 + (Gain * (RatioToTarget(measured) - 1)), GrowthMax) : 0;
+        _wantedMs = Math.Clamp(_wantedMs * change, IntervalsMs[0], IntervalsMs[^1]);
 
         // Short waits at a long interval only show that shedding works.
         if (isSlow)
@@ -63,6 +71,17 @@ internal sealed class SheddingLevel
             _pressure = Math.Max(_pressure - (_idleSamples == IdleSamplesMin ? ReliefWhileIdle : Relief), 0);
 
         Interval = _pressure > 1 ? TimeSpan.FromMilliseconds(IntervalsMs.MinBy(ms => Math.Abs(ms - _wantedMs))) : TimeSpan.Zero;
-        IsSustained = Interval > TimeSpan.Zero && (IsSustained || (isSlow && now - _notSheddingAt >= SustainedAfter));
+        IsSustained = Interval > TimeSpan.Zero && (IsSustained || now - _notSheddingAt >= (isSlow ? SlowSustainedAfter : SustainedAfter));
+    }
+
+    private double RatioToTarget(SheddingWaits waits)
+    {
+        var target = TimeSpan.FromMilliseconds(TargetMsAtOneSecond * Math.Pow(_wantedMs / 1_000, TargetExponent));
+        return Math.Max(waits.Ordinary / target, waits.Paused / PausedTarget);
     }
 }
+
+/// <summary>The waits that a shedding node controls through its interval.</summary>
+/// <param name="Ordinary">How long other work waits, for the thread pool and for the end of a pause.</param>
+/// <param name="Paused">How long the connections whose updates are shed wait to be read.</param>
+internal readonly record struct SheddingWaits(TimeSpan Ordinary, TimeSpan Paused);

@@ -38,9 +38,51 @@ public sealed class ProcessLoadTests
     public void A_short_peak_sheds_updates_without_a_warning()
     {
         Run(seconds: 3, delay: 0.2);
-        Assert.Equal(0.5, Latest.SheddingInterval.TotalSeconds);
+        Assert.Equal(4, Latest.SheddingInterval.TotalSeconds);
 
         Run(seconds: 8);
+
+        Assert.Equal(LoadSample.Idle, Latest);
+        Assert.DoesNotContain(_samples, sample => sample.IsOverloaded);
+    }
+
+    [Fact]
+    public void Short_pauses_do_not_start_shedding_but_a_shedding_node_counts_them_and_warns()
+    {
+        RunThrottled(seconds: 30);
+        Assert.All(_samples, sample => Assert.Equal(LoadSample.Idle, sample));
+
+        Run(seconds: 1, delay: 0.2);
+        RunThrottled(seconds: 30);
+
+        Assert.Equal((TimeSpan.Zero, 4, true), (Latest.Delay, Latest.SheddingInterval.TotalSeconds, Latest.IsSlow));
+    }
+
+    [Theory]
+    [InlineData(1_000, 4, true)]
+    [InlineData(100, 0, false)]
+    public void Waits_of_100_ms_prolong_an_overload_only_while_the_node_sheds(int updatesPerSecond, double interval, bool isSlow)
+    {
+        UpdatesPerSecond = updatesPerSecond;
+        Run(seconds: 12, delay: 0.2);
+        Assert.True(Latest.IsSlow);
+
+        Run(seconds: 30, delay: 0.1);
+
+        Assert.Equal((interval, isSlow), (Latest.SheddingInterval.TotalSeconds, Latest.IsSlow));
+    }
+
+    [Fact]
+    public void A_brief_garbage_collection_every_two_seconds_does_not_keep_a_node_shedding()
+    {
+        Run(seconds: 3, delay: 0.2);
+
+        for (var collection = 0; collection < 8; collection++)
+        {
+            Run(seconds: 1.7);
+            Pause(seconds: 0.1);
+            Run(seconds: 0.2);
+        }
 
         Assert.Equal(LoadSample.Idle, Latest);
         Assert.DoesNotContain(_samples, sample => sample.IsOverloaded);
@@ -282,6 +324,20 @@ public sealed class ProcessLoadTests
             sensor.ProbeSocketRead(() => completed.Release());
             Assert.True(await completed.WaitAsync(Expect.WaitTimeout));
         }
+    }
+
+    // As under a container's CPU limit: the process runs briefly and works off its queue, so no probe waits.
+    private void RunThrottled(double seconds)
+    {
+        for (var step = 0; step < seconds * 2; step++)
+            Pause(seconds: 0.5);
+    }
+
+    private void Pause(double seconds)
+    {
+        _runtime.ReadDelay = TimeSpan.Zero;
+        _runtime.Load.Updates.Count((int)(UpdatesPerSecond * seconds));
+        _time.Advance(TimeSpan.FromSeconds(seconds));
     }
 
     private void Run(double seconds, double delay = 0)
