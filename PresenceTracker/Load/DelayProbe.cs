@@ -18,7 +18,7 @@ internal sealed class DelayProbe(TimeProvider clock, IRuntimeSensor sensor, Time
     private long _finishedAt;
     private long _sampledAt;
 
-    /// <summary>The last sample's wait plus its pause, however short. A container's CPU limit shows mostly as short pauses.</summary>
+    /// <summary>The last sample's wait plus its pause, however short. A CPU limit stretches each garbage collection into a pause.</summary>
     public TimeSpan WaitAndPause { get; private set; }
 
     /// <summary>Starts or resumes sampling. The time since the previous sample counts neither as a pause nor as a wait.</summary>

@@ -4,7 +4,7 @@ namespace PresenceTracker.Load;
 /// <param name="Delay">How long received data waits for the thread pool, or for the end of a pause.</param>
 /// <param name="SilenceAllowance">The time to add to a timeout for another node, whose messages may be waiting too.</param>
 /// <param name="SheddingInterval">How often to publish a frequently changing meta. Zero unless many updates overload the process.</param>
-/// <param name="IsSlow">Whether work has kept waiting for long enough that an operator should know.</param>
+/// <param name="IsSlow">Whether the process has been short of CPU or threads for long enough that an operator should know.</param>
 internal sealed record LoadSample(TimeSpan Delay, TimeSpan SilenceAllowance, TimeSpan SheddingInterval, bool IsSlow, HeapState Heap)
 {
     public static LoadSample Idle { get; } = new(TimeSpan.Zero, TimeSpan.Zero, TimeSpan.Zero, IsSlow: false, HeapState.HasRoom);

@@ -189,7 +189,7 @@ internal sealed class ProcessLoad
             if (Interlocked.Exchange(ref _hasPeerStalled, false) || delay >= ReadDelay.Min)
                 _lastStallAt = now;
 
-            // These waits only prolong shedding. Short pauses, and the diffs of a full node in the low-priority queue, must not start it.
+            // These waits set the interval. Short pauses, and the diffs of a full node in the low-priority queue, must not start shedding.
             SheddingWaits? waits = _latest.SheddingInterval > TimeSpan.Zero ? new(_probe.WaitAndPause, LowPriority.Delay) : null;
             _shedding.Record(delay, waits, now);
             var interval = Updates.Sample(delay, now) ? _shedding.Interval : TimeSpan.Zero;

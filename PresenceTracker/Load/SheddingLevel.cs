@@ -14,7 +14,7 @@ internal sealed class SheddingLevel
     // A new interval takes effect only when the current one ends. With a higher gain, it swings between its limits.
     private const double Gain = 0.1;
 
-    // The target for the wait of ordinary work grows with the interval, from 34 to 59 ms, because a longer interval gains ever less.
+    // The target for the wait of other work grows with the interval, from 34 to 59 ms, because each increase saves less CPU time.
     private const double TargetMsAtOneSecond = 45;
     private const double TargetExponent = 0.2;
 
@@ -34,21 +34,25 @@ internal sealed class SheddingLevel
     // Only the busy clients themselves notice this wait, and it lets the node merge their calls.
     private static readonly TimeSpan PausedTarget = TimeSpan.FromMilliseconds(300);
 
+    // The application's own work may cause the waits. So the target grows while none is slow, and shedding always ends without slow waits.
+    private static readonly TimeSpan TargetDoublesEvery = TimeSpan.FromSeconds(5);
+
     // Longer than the shedding after a short burst, such as the start of the process.
     private static readonly TimeSpan SlowSustainedAfter = TimeSpan.FromSeconds(10);
 
-    // Shedding that works keeps the waits short. This is longer than such a burst and the 15 s in which its shedding ends.
+    // Shedding that works makes slow waits rare. This is longer than shedding lasts after the last one.
     private static readonly TimeSpan SustainedAfter = TimeSpan.FromSeconds(30);
 
     private double _pressure;
     private double _wantedMs = IntervalsMs[0];
     private int _idleSamples;
     private MonotonicTime _notSheddingAt;
+    private MonotonicTime _slowAt;
 
     /// <summary>Zero, or 250 ms to 4 s.</summary>
     public TimeSpan Interval { get; private set; }
 
-    /// <summary>Whether the interval has been above zero for 30 s, or for 10 s with work still waiting too long. Ends with it.</summary>
+    /// <summary>True after 30 s of shedding, or after 10 s if work still waits too long, until the interval is zero again.</summary>
     public bool IsSustained { get; private set; }
 
     /// <param name="delay">How long any work waits for the thread pool.</param>
@@ -58,10 +62,14 @@ internal sealed class SheddingLevel
         if (Interval == TimeSpan.Zero)
             _notSheddingAt = now;
 
-        var longest = waits?.Paused > delay ? waits.Value.Paused : delay;
+        var longest = waits?.ShedConnections > delay ? waits.Value.ShedConnections : delay;
         var isSlow = longest > SlowDelay;
-        _idleSamples = longest < IdleDelay ? Math.Min(_idleSamples + 1, IdleSamplesMin) : 0;
-        var change = waits is { } measured ? Math.Min(1 + (Gain * (RatioToTarget(measured) - 1)), GrowthMax) : 0;
+        if (isSlow)
+            _slowAt = now;
+
+        var isIdle = longest < IdleDelay && (waits is null || waits.Value.OtherWork < IdleDelay);
+        _idleSamples = isIdle ? Math.Min(_idleSamples + 1, IdleSamplesMin) : 0;
+        var change = waits is { } measured ? Math.Min(1 + (Gain * (RatioToTarget(measured, now) - 1)), GrowthMax) : 0;
         _wantedMs = Math.Clamp(_wantedMs * change, IntervalsMs[0], IntervalsMs[^1]);
 
         // Short waits at a long interval only show that shedding works.
@@ -74,14 +82,15 @@ internal sealed class SheddingLevel
         IsSustained = Interval > TimeSpan.Zero && (IsSustained || now - _notSheddingAt >= (isSlow ? SlowSustainedAfter : SustainedAfter));
     }
 
-    private double RatioToTarget(SheddingWaits waits)
+    private double RatioToTarget(SheddingWaits waits, MonotonicTime now)
     {
-        var target = TimeSpan.FromMilliseconds(TargetMsAtOneSecond * Math.Pow(_wantedMs / 1_000, TargetExponent));
-        return Math.Max(waits.Ordinary / target, waits.Paused / PausedTarget);
+        var targetMs =
+            TargetMsAtOneSecond * Math.Pow(_wantedMs / 1_000, TargetExponent) * Math.Pow(2, (now - _slowAt) / TargetDoublesEvery);
+        return Math.Max(waits.OtherWork.TotalMilliseconds / targetMs, waits.ShedConnections / PausedTarget);
     }
 }
 
 /// <summary>The waits that a shedding node controls through its interval.</summary>
-/// <param name="Ordinary">How long other work waits, for the thread pool and for the end of a pause.</param>
-/// <param name="Paused">How long the connections whose updates are shed wait to be read.</param>
-internal readonly record struct SheddingWaits(TimeSpan Ordinary, TimeSpan Paused);
+/// <param name="OtherWork">How long other work waits for the thread pool, and during a pause of the process.</param>
+/// <param name="ShedConnections">How long the connections whose updates are shed wait to be read.</param>
+internal readonly record struct SheddingWaits(TimeSpan OtherWork, TimeSpan ShedConnections);

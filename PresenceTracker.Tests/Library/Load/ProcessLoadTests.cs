@@ -47,29 +47,31 @@ public sealed class ProcessLoadTests
     }
 
     [Fact]
-    public void Short_pauses_do_not_start_shedding_but_a_shedding_node_counts_them_and_warns()
+    public void Short_pauses_do_not_start_shedding_but_a_shedding_node_counts_them()
     {
-        RunThrottled(seconds: 30);
+        RunWithPauses(seconds: 30);
         Assert.All(_samples, sample => Assert.Equal(LoadSample.Idle, sample));
 
         Run(seconds: 1, delay: 0.2);
-        RunThrottled(seconds: 30);
+        RunWithPauses(seconds: 4);
 
-        Assert.Equal((TimeSpan.Zero, 4, true), (Latest.Delay, Latest.SheddingInterval.TotalSeconds, Latest.IsSlow));
+        Assert.Equal(TimeSpan.Zero, Latest.Delay);
+        Assert.InRange(Latest.SheddingInterval.TotalSeconds, 2, 4);
     }
 
     [Theory]
-    [InlineData(1_000, 4, true)]
-    [InlineData(100, 0, false)]
-    public void Waits_of_100_ms_prolong_an_overload_only_while_the_node_sheds(int updatesPerSecond, double interval, bool isSlow)
+    [InlineData(0.05)]
+    [InlineData(0.1)]
+    [InlineData(0.15)]
+    public void Shedding_after_a_spike_ends_without_a_warning_although_the_application_keeps_work_waiting(double delay)
     {
-        UpdatesPerSecond = updatesPerSecond;
-        Run(seconds: 12, delay: 0.2);
-        Assert.True(Latest.IsSlow);
+        Run(seconds: 1, delay: 0.2);
+        Assert.NotEqual(TimeSpan.Zero, Latest.SheddingInterval);
 
-        Run(seconds: 30, delay: 0.1);
+        Run(seconds: 30, delay);
 
-        Assert.Equal((interval, isSlow), (Latest.SheddingInterval.TotalSeconds, Latest.IsSlow));
+        Assert.Equal(TimeSpan.Zero, Latest.SheddingInterval);
+        Assert.DoesNotContain(_samples, sample => sample.IsOverloaded);
     }
 
     [Fact]
@@ -326,8 +328,8 @@ public sealed class ProcessLoadTests
         }
     }
 
-    // As under a container's CPU limit: the process runs briefly and works off its queue, so no probe waits.
-    private void RunThrottled(double seconds)
+    // Every other sample is 250 ms late, as after a garbage collection in a small container. No probe waits.
+    private void RunWithPauses(double seconds)
     {
         for (var step = 0; step < seconds * 2; step++)
             Pause(seconds: 0.5);
