@@ -10,6 +10,9 @@ internal sealed class FaultPlayer(HostCluster cluster, ILinkFaults links, Histor
     // How long the backends run before the first fault.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(2);
 
+    // With the schedule's own quiet periods, the checked share of a run would be within timing noise of its minimum.
+    private const double ExtraQuietShare = 0.25;
+
     /// <summary>
     /// Alternates faults and quiet periods for the given time. It ends with a quiet period, in which writes repair the last fault's effects
     /// and unanswered requests either take effect or are lost for good.
@@ -25,8 +28,10 @@ internal sealed class FaultPlayer(HostCluster cluster, ILinkFaults links, Histor
 
             // A restart is not checked, and takes longer on a slow machine. Checked time is added for it, without displacing a fault.
             var overrun = clock.Elapsed - began - faults.Max(fault => fault.Duration);
-            end += overrun;
-            await Pace.DelayAsync(schedule.NextQuietPeriod() + overrun);
+            var quiet = schedule.NextQuietPeriod();
+            var added = overrun + (quiet * ExtraQuietShare);
+            end += added;
+            await Pace.DelayAsync(quiet + added);
         } while (clock.Elapsed < end);
     }
 
