@@ -7,7 +7,8 @@ namespace PresenceTracker.EndToEndTests.Load;
 /// <summary>A Host with default options and a quarter of a CPU, whose clients send more updates than it can publish.</summary>
 public sealed class SmallContainerTests(ITestOutputHelper output)
 {
-    private const int Clients = 300;
+    // That is 3,000 updates per second. A quarter of a fast CPU keeps up with 1,000.
+    private const int Clients = 900;
     private const int Rounds = 100;
 
     // The CPU limit needs Linux, which this program indicates.
