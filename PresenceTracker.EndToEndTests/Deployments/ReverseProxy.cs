@@ -38,7 +38,7 @@ internal sealed class ReverseProxy(string program, string machine, string addres
     {
         var command = program switch
         {
-            "nginx" => $"{CommandOf("nginx.conf")} {PrepareNginx()}",
+            "nginx" => $"{CommandOf("nginx.conf")} {await PrepareNginxAsync()}",
             "haproxy" => CommandOf("haproxy.cfg"),
             "caddy" => CommandOf("Caddyfile"),
             // The file must keep tokens out of an access log that the operator has turned on.
@@ -127,10 +127,12 @@ internal sealed class ReverseProxy(string program, string machine, string addres
         };
 
     /// <returns>The arguments for what nginx's image provides: its folders, a user for the workers, and no daemon.</returns>
-    private string PrepareNginx()
+    private async Task<string> PrepareNginxAsync()
     {
-        Directory.CreateDirectory(PathOf("var/run/nginx"));
-        Directory.CreateDirectory(PathOf("var/tmp/nginx"));
+        // A build of nginx lists the paths that it uses below its prefix, but does not create their parent folders.
+        await ExecuteAsync("sh", "-c", "nginx -V 2>\"$0\"", PathOf("build"));
+        foreach (Match path in Regex.Matches(await File.ReadAllTextAsync(PathOf("build")), @"-path=(\w\S*)/"))
+            Directory.CreateDirectory(PathOf(path.Groups[1].Value));
         return $"-p {_folder.FullName} -e stderr -g 'daemon off; user root;'";
     }
 
