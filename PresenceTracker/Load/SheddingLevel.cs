@@ -34,14 +34,11 @@ internal sealed class SheddingLevel
     // Only the busy clients themselves notice this wait, and it lets the node merge their calls.
     private static readonly TimeSpan PausedTarget = TimeSpan.FromMilliseconds(300);
 
-    // The application's own work may cause the waits. So the target grows while none is slow, and shedding always ends without slow waits.
+    // The application's own work may cause the waits. The target therefore grows after the last slow one, until shedding ends.
     private static readonly TimeSpan TargetDoublesEvery = TimeSpan.FromSeconds(5);
 
     // Longer than the shedding after a short burst, such as the start of the process.
-    private static readonly TimeSpan SlowSustainedAfter = TimeSpan.FromSeconds(10);
-
-    // Shedding that works makes slow waits rare. This is longer than shedding lasts after the last one.
-    private static readonly TimeSpan SustainedAfter = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan SustainedAfter = TimeSpan.FromSeconds(10);
 
     private double _pressure;
     private double _wantedMs = IntervalsMs[0];
@@ -52,7 +49,7 @@ internal sealed class SheddingLevel
     /// <summary>Zero, or 250 ms to 4 s.</summary>
     public TimeSpan Interval { get; private set; }
 
-    /// <summary>True after 30 s of shedding, or after 10 s if work still waits too long, until the interval is zero again.</summary>
+    /// <summary>Whether work has still waited too long ten seconds after the interval rose. Ends when that is zero again.</summary>
     public bool IsSustained { get; private set; }
 
     /// <param name="delay">How long any work waits for the thread pool.</param>
@@ -79,7 +76,7 @@ internal sealed class SheddingLevel
             _pressure = Math.Max(_pressure - (_idleSamples == IdleSamplesMin ? ReliefWhileIdle : Relief), 0);
 
         Interval = _pressure > 1 ? TimeSpan.FromMilliseconds(IntervalsMs.MinBy(ms => Math.Abs(ms - _wantedMs))) : TimeSpan.Zero;
-        IsSustained = Interval > TimeSpan.Zero && (IsSustained || now - _notSheddingAt >= (isSlow ? SlowSustainedAfter : SustainedAfter));
+        IsSustained = Interval > TimeSpan.Zero && (IsSustained || (isSlow && now - _notSheddingAt >= SustainedAfter));
     }
 
     private double RatioToTarget(SheddingWaits waits, MonotonicTime now)
