@@ -26,14 +26,16 @@ internal static class Releases
 
     public const string Ninth = "0.9.0";
 
+    public const string Tenth = "0.10.0";
+
     /// <summary>Its nodes must be rejected.</summary>
-    public const string BeforePrevious = "0.10.0";
+    public const string BeforePrevious = "0.11.0";
 
     /// <summary>The latest release, which must form one cluster with the current code.</summary>
-    public const string Previous = "0.11.0";
+    public const string Previous = "0.12.0";
 
     public static IReadOnlyList<string> All { get; } =
-    [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, BeforePrevious, Previous];
+    [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth, Ninth, Tenth, BeforePrevious, Previous];
 
     /// <summary>The releases whose samples are built. That is slow, so only <c>.ci/long</c> builds all of them.</summary>
     public static IReadOnlyList<string> WithSamples { get; } = LongTests.AreOn ? All : [Previous];

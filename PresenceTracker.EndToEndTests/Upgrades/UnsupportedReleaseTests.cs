@@ -4,7 +4,7 @@ namespace PresenceTracker.EndToEndTests.Upgrades;
 public sealed class UnsupportedReleaseTests
 {
     private const string Room = "room:1";
-    private const string Advice = "Upgrade through 0.11, or restart all nodes";
+    private const string Advice = "Upgrade through 0.12, or restart all nodes";
 
     [Fact]
     public async Task An_old_Host_that_joins_is_rejected_and_stops()
@@ -107,7 +107,7 @@ public sealed class UnsupportedReleaseTests
 
     private static async Task AssertRejectsAsync(HostProcess current, HostProcess old)
     {
-        var warning = $"Node {old.NodeAddress} was rejected because it runs release 0.10 or earlier. {Advice}";
+        var warning = $"Node {old.NodeAddress} was rejected because it runs release 0.11 or earlier. {Advice}";
         await Eventually.HoldsAsync("the warning", TimeSpan.FromSeconds(90), () =>
             Task.FromResult(current.Log.Contains(warning, StringComparison.Ordinal) ? null : current.Log)
         );

@@ -142,7 +142,7 @@ public sealed class GossipCore
         switch (input)
         {
             case GossipInput.PeerUp up when _state.Peers.Get(up.Peer) is null:
-                var peer = new Peer(up.Peer, _state.Options, _state.Tokens, _state.ReadDelay) { AcceptsFrames = up.AcceptsFrames };
+                var peer = new Peer(up.Peer, _state.Options, _state.Tokens, _state.ReadDelay);
                 _state.Peers.Add(peer);
                 _sync.PeerAdded(step);
                 _rounds.SendRoot(peer, step);

@@ -25,11 +25,7 @@ public abstract record GossipInput : IPartMessage
     public sealed record SeedsPending(int Unanswered) : GossipInput;
 
     /// <summary>A peer is up: it is new, or it has returned from down.</summary>
-    public sealed record PeerUp(NodeId Peer) : GossipInput
-    {
-        /// <summary>Whether the peer's release knows <see cref="GossipMessage.PushFrame"/>.</summary>
-        internal bool AcceptsFrames { get; init; }
-    }
+    public sealed record PeerUp(NodeId Peer) : GossipInput;
 
     /// <summary>A peer has become suspect. It gets no pushes until it is trusted again.</summary>
     public sealed record PeerSuspected(NodeId Peer) : GossipInput;
@@ -117,17 +113,14 @@ public static class PeerInputs
     public static IEnumerable<GossipInput> Of(MembershipEffect effect) =>
         effect switch
         {
-            MembershipEffect.NodeLive(var record) => [Up(record)],
+            MembershipEffect.NodeLive(var record) => [new GossipInput.PeerUp(record.Node)],
             MembershipEffect.NodeSuspected(var node) => [new GossipInput.PeerSuspected(node)],
             MembershipEffect.NodeTrusted(var node) => [new GossipInput.PeerTrusted(node)],
             MembershipEffect.NodeDown(var node) => [new GossipInput.PeerGone(node)],
             MembershipEffect.NodeRemoved(var node, _) => [new GossipInput.PeerGone(node)],
-            MembershipEffect.NodeRenamed(var old, var record) => [new GossipInput.PeerGone(old), Up(record)],
+            MembershipEffect.NodeRenamed(var old, var record) => [new GossipInput.PeerGone(old), new GossipInput.PeerUp(record.Node)],
             MembershipEffect.SeedsContacted(var unanswered) => [new GossipInput.SeedsPending(unanswered.Length)],
             MembershipEffect.StateHashDiffers(var node) => [new GossipInput.StateHashDiffers(node)],
             _ => [],
         };
-
-    private static GossipInput.PeerUp Up(NodeRecord record) =>
-        new(record.Node) { AcceptsFrames = record.Release >= GossipMessage.PushFrame.FirstRelease };
 }

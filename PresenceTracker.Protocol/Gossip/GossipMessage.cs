@@ -22,9 +22,6 @@ public abstract record GossipMessage
     /// <summary>Several pushes in one message. The receiver handles them in order, as if each had come alone.</summary>
     internal sealed record PushFrame(ImmutableArray<Push> Pushes) : GossipMessage
     {
-        /// <summary>Earlier releases reject the message.</summary>
-        public const uint FirstRelease = 12;
-
         /// <summary>One for each shard of the largest node.</summary>
         public const int PushesMax = 256;
     }

@@ -38,9 +38,6 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens,
 {
     public NodeId Id { get; } = id;
 
-    /// <inheritdoc cref="GossipInput.PeerUp.AcceptsFrames"/>
-    public bool AcceptsFrames { get; init; }
-
     public bool IsSuspect { get; set; }
 
     public PeerSyncState SyncState { get; private set; }

@@ -91,7 +91,7 @@ internal sealed class PushSender(GossipState state)
         for (var i = 0; i < state.Peers.Count; i++)
         {
             if (state.Peers[i] is { IsSuspect: false } peer)
-                SendTo(peer, deltas, asFrame: fitsInFrame && peer.AcceptsFrames && deltas.Length > 1, step);
+                SendTo(peer, deltas, asFrame: fitsInFrame && deltas.Length > 1, step);
         }
     }
 

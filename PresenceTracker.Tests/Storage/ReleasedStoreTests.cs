@@ -21,6 +21,7 @@ public sealed class ReleasedStoreTests
     [InlineData("0.8.0")]
     [InlineData("0.9.0")]
     [InlineData("0.10.0")]
+    [InlineData("0.11.0")]
     public async Task The_SQLite_file_of_a_release_opens_whole(string release)
     {
         using var folder = new TestFolder();

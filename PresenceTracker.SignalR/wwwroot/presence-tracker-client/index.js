@@ -3987,7 +3987,7 @@ var ScrollingList = class extends Unproxied {
 };
 
 // <stdin>
-var VERSION = "0.12.0";
+var VERSION = "0.13.0";
 export {
   ConnectionLostError,
   CountsView,

@@ -3,16 +3,10 @@ using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
-/// <summary>A busy node collects the deltas of its shards, and sends each peer one frame. Peer B accepts frames, and C does not.</summary>
+/// <summary>A busy node collects the deltas of its shards, and sends each peer one frame.</summary>
 public sealed class PushFrameTests
 {
-    private readonly CoreDriver _core = Synced(options: null, C);
-
-    public PushFrameTests()
-    {
-        _core.Feed(new GossipInput.PeerUp(B) { AcceptsFrames = true });
-        _core.Receive(B, new GossipMessage.DigestEqual(Synced: true));
-    }
+    private readonly CoreDriver _core = Synced(options: null, B, C);
 
     [Fact]
     public void A_busy_node_sends_its_first_change_at_once_and_later_ones_every_40_ms()
@@ -27,8 +21,7 @@ public sealed class PushFrameTests
 
         (ulong Number, int Shard, ulong From, ulong To)[] expected = [(2, 0, 1, 3), (3, 1, 0, 1)];
         Assert.Equal(expected, Assert.Single(effects.Sent<GossipMessage.PushFrame>(B)).Pushes.Select(Describe));
-        Assert.Equal(expected, effects.Sent<GossipMessage.Push>(C).Select(Describe));
-        Assert.Empty(effects.Sent<GossipMessage.PushFrame>(C));
+        Assert.Equal(expected, Assert.Single(effects.Sent<GossipMessage.PushFrame>(C)).Pushes.Select(Describe));
         Assert.Empty(ChangeWhileBusy(shard: 0, to: 4));
     }
 
@@ -36,10 +29,10 @@ public sealed class PushFrameTests
     public void The_frame_is_sent_as_soon_as_the_node_is_no_longer_busy()
     {
         CollectTwoShards();
-        Assert.Equal([B], _core.Feed(new GossipInput.BacklogHandled()).Receivers<GossipMessage.PushFrame>());
+        Assert.Equal([B, C], _core.Feed(new GossipInput.BacklogHandled()).Receivers<GossipMessage.PushFrame>());
 
         ChangeWhileBusy(shard: 3, to: 1);
-        Assert.Equal([B], _core.Push(Delta(Replica(Self, shard: 4), from: 0, to: 1)).Receivers<GossipMessage.PushFrame>());
+        Assert.Equal([B, C], _core.Push(Delta(Replica(Self, shard: 4), from: 0, to: 1)).Receivers<GossipMessage.PushFrame>());
     }
 
     [Fact]
@@ -48,7 +41,7 @@ public sealed class PushFrameTests
         CollectTwoShards();
         _core.Pause(TimeSpan.FromMilliseconds(40));
 
-        Assert.Equal([B], ChangeWhileBusy(shard: 3, to: 1).Receivers<GossipMessage.PushFrame>());
+        Assert.Equal([B, C], ChangeWhileBusy(shard: 3, to: 1).Receivers<GossipMessage.PushFrame>());
         Assert.Empty(ChangeWhileBusy(shard: 4, to: 1));
     }
 
@@ -57,7 +50,7 @@ public sealed class PushFrameTests
     {
         CollectTwoShards();
 
-        Assert.Equal([B], _core.Feed(new GossipInput.Departing()).Receivers<GossipMessage.PushFrame>());
+        Assert.Equal([B, C], _core.Feed(new GossipInput.Departing()).Receivers<GossipMessage.PushFrame>());
         Assert.Single(ChangeWhileBusy(shard: 3, to: 1).Sent<GossipMessage.Push>(B));
     }
 
@@ -94,16 +87,6 @@ public sealed class PushFrameTests
 
         Assert.Equal(pushes, deliveries.Select(delivery => new GossipMessage.Push(delivery.PushNumber, delivery.Changes)));
         Assert.Equal([new(2)], _core.Advance(TimeSpan.FromSeconds(1)).Sent<GossipMessage.PushAck>(B));
-    }
-
-    [Theory]
-    [InlineData(11, false)]
-    [InlineData(12, true)]
-    public void Only_peers_of_release_0_12_or_later_accept_frames(uint release, bool expected)
-    {
-        var up = new MembershipEffect.NodeUp(new NodeRecord(B, Refutation: 0, []) { Release = release });
-
-        Assert.Equal(expected, Assert.IsType<GossipInput.PeerUp>(Assert.Single(PeerInputs.Of(up))).AcceptsFrames);
     }
 
     [Fact]

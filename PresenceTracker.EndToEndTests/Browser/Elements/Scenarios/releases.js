@@ -3,7 +3,7 @@
 import { assertEqual, CURRENT, isCursorOn, join, open, partsOf, point, topic, until } from "./frames.js";
 
 // The elements have never accepted an older client.
-const CLIENTS = ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0"];
+const CLIENTS = ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0"];
 
 export async function The_elements_work_with_the_client_of_each_release() {
   const bob = await join("bob");
