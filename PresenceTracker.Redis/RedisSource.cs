@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using PresenceTracker.Diagnostics;
 using StackExchange.Redis;
 
 namespace PresenceTracker.Redis;
@@ -84,7 +85,7 @@ internal sealed class RedisSource
         };
 
         // A server repeats the arguments of a command that it does not know.
-        return FindPassword() is { Length: > 0 } password ? message.Replace(password, "(hidden)", StringComparison.Ordinal) : message;
+        return FailureText.Of(message, FindPassword());
     }
 
     // The getter can be the application's code, and its exception can be the very failure that is being reported.
@@ -111,7 +112,10 @@ internal sealed class RedisSource
         catch (Exception failure)
         {
             var outcome = failure is TimeoutException ? "timed out" : "failed";
-            throw new RedisLinkException($"The function that configures the connection has {outcome}.", failure);
+            throw new RedisLinkException(
+                $"The function that configures the connection has {outcome}.",
+                FailureText.WithoutSecrets(failure)
+            );
         }
 
         // Fail fast: RedisLink retries with a new connection. Do not disable the library's queue of unsent commands (BacklogPolicy),

@@ -1,3 +1,5 @@
+using PresenceTracker.Diagnostics;
+
 namespace PresenceTracker.Discovery;
 
 /// <summary>The result of one poll of a discovery method.</summary>
@@ -14,7 +16,8 @@ internal sealed record DiscoveryResult(ImmutableArray<string>? Addresses, Immuta
         return new DiscoveryResult(addresses.IsEmpty ? null : addresses, [.. overLimit, .. results.SelectMany(result => result.Faults)]);
     }
 
-    public static DiscoveryResult Failed(DiscoveryFaultKind kind, string detail) => new(null, [new DiscoveryFault(kind, 1, detail)]);
+    public static DiscoveryResult Failed(DiscoveryFaultKind kind, string detail) =>
+        new(null, [new DiscoveryFault(kind, 1, FailureText.Of(detail))]);
 }
 
 /// <summary>Discovery input that should have identified nodes but is unusable.</summary>

@@ -35,13 +35,13 @@ internal sealed partial class StoreHealth(NodeMeter meter, TimeProvider time)
     {
         _isFailing = true;
         if (Count("sync", error))
-            LogSyncFailed(Log, error.Message);
+            LogSyncFailed(Log, FailureText.Of(error));
     }
 
     public void LookupFailed(Exception error)
     {
         if (Count("lookup", error))
-            LogLookupFailed(Log, error.Message);
+            LogLookupFailed(Log, FailureText.Of(error));
     }
 
     public void StoppedUnsaved(int rows) => LogStoppedUnsaved(Log, rows);
