@@ -96,15 +96,12 @@ internal sealed partial class IssuerKeys(KeySource source, TokenSettings setting
         }
         catch (Exception failure)
         {
-            var error = failure switch
-            {
-                OperationCanceledException { InnerException: TimeoutException } => $"No response within {http.Timeout.TotalSeconds} s.",
-                HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } => failure.GetBaseException().Message,
-                _ => failure.Message,
-            };
+            var error = failure is OperationCanceledException { InnerException: TimeoutException }
+                ? $"No response within {http.Timeout.TotalSeconds} s."
+                : FailureText.Of(failure);
             if (_loadError is not null)
                 _loadError = error;
-            LogFetchFailed(Name, _keys.Length, LogText.Escape(error));
+            LogFetchFailed(Name, _keys.Length, error);
             return false;
         }
     }

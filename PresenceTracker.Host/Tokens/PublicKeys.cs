@@ -1,4 +1,5 @@
 using System.Net.Http.Headers;
+using PresenceTracker.Host.Http;
 
 namespace PresenceTracker.Host.Tokens;
 
@@ -15,11 +16,7 @@ internal sealed class PublicKeys : BackgroundService
 
     public PublicKeys(TokenSettings settings, TimeProvider time, ILogger<IssuerKeys> logger)
     {
-        _http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false, PooledConnectionLifetime = IssuerKeys.RefreshInterval })
-        {
-            MaxResponseContentBufferSize = DocumentBytesMax,
-            Timeout = FetchTimeout,
-        };
+        _http = new HttpClient(new ReconnectingHandler()) { MaxResponseContentBufferSize = DocumentBytesMax, Timeout = FetchTimeout };
 
         // Web application firewalls block requests without a User-Agent header.
         _http.DefaultRequestHeaders.UserAgent.Add(new ProductInfoHeaderValue(HostProgram.Name, HostProgram.Version));

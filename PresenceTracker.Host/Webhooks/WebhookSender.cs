@@ -9,6 +9,7 @@ using System.Text;
 using System.Text.Json;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Handlers;
+using PresenceTracker.Host.Http;
 using PresenceTracker.Host.Webhooks;
 using PresenceTracker.Subscriptions;
 
@@ -20,6 +21,9 @@ namespace PresenceTracker.Host;
 internal sealed partial class WebhookSender : IEventReceiver, IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
+
+    // Longer than a backoff plus the timeout. If no attempt has failed for this long, nothing is being retried.
+    private static readonly TimeSpan FailureLifetime = TimeSpan.FromSeconds(30);
 
     private readonly Uri _url;
 
@@ -34,7 +38,8 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
     private readonly Counter<long> _dropped;
     private readonly Lock _gate = new();
 
-    private bool _isFailing;
+    // When the latest failure expires; 0 once a retry has succeeded.
+    private long _failingUntilTicks;
     private long _deliveredCount;
 
     // Retry-After and 410 are about the endpoint, so they apply to the batches of all shards.
@@ -56,9 +61,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
         _url = new UriBuilder(url) { UserName = "", Password = "" }.Uri;
         (_origin, _secrets, _clock, _logger) = (_url.GetLeftPart(UriPartial.Authority), secrets, clock, logger);
 
-        // The addresses behind a name may change. A redirect could send the events anywhere.
-        transport ??= new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5), AllowAutoRedirect = false };
-        _http = new HttpClient(transport) { Timeout = Timeout };
+        _http = new HttpClient(transport ?? new ReconnectingHandler()) { Timeout = Timeout };
         _http.DefaultRequestHeaders.UserAgent.Add(new ProductInfoHeaderValue(HostProgram.Name, HostProgram.Version));
         if (url.UserInfo.Length > 0)
         {
@@ -80,6 +83,13 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             () => Gone.IsCompleted ? 1 : 0,
             "{node}",
             "1 if this node has stopped sending webhooks after a 410 response."
+        );
+
+        _meter.Gauge<long>(
+            "presence.webhooks.failing",
+            () => Now.Ticks < Volatile.Read(ref _failingUntilTicks) ? 1 : 0,
+            "{node}",
+            "1 while this node retries webhook requests that have failed; otherwise 0."
         );
 
         // Prometheus sees no increase in a counter whose first sample is already above zero.
@@ -144,7 +154,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
                 Interlocked.Add(ref _deliveredCount, count);
 
                 // Only a repeated delivery proves a recovery, because a new batch can succeed while the receiver keeps rejecting another.
-                if ((isRetry || !isFirst) && Interlocked.Exchange(ref _isFailing, false))
+                if ((isRetry || !isFirst) && Interlocked.Exchange(ref _failingUntilTicks, 0) != 0)
                     LogRecovered(_origin);
                 return Outcome.Delivered;
             }
@@ -158,8 +168,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
                 break;
             }
 
-            if (isFirst)
-                Volatile.Write(ref _isFailing, true);
+            Volatile.Write(ref _failingUntilTicks, Math.Max(Now.Ticks, Volatile.Read(ref _pausedUntilTicks)) + FailureLifetime.Ticks);
             var isRejection =
                 (int?)status is >= 400 and < 500 && status is not (HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests);
             if (isRetry)
@@ -215,15 +224,10 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             var pause = ApplyRetryAfter(response) is { } time ? $" and asked for a pause of {time.TotalSeconds:f0} s" : "";
             return ($"The receiver answered {(int)response.StatusCode}{pause}.", response.StatusCode);
         }
-        catch (HttpRequestException error)
+        catch (Exception error) when (error is HttpRequestException or SocketException)
         {
-            // For a socket error, the outer message includes the address, which may be that of a proxy. Otherwise it names no cause.
-            return (LogText.Escape(error.InnerException is SocketException ? error.Message : error.GetBaseException().Message), null);
-        }
-        catch (SocketException error)
-        {
-            // HttpClient does not wrap this error if the receiver resets the connection just after accepting it.
-            return (error.Message, null);
+            // HttpClient does not wrap the socket's error if the receiver resets the connection just after accepting it.
+            return (FailureText.Of(error, _url.PathAndQuery is "/" ? null : _url.PathAndQuery), null);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

@@ -130,6 +130,50 @@ public sealed class WebhookSenderTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(503, null)]
+    [InlineData(429, "600")]
+    public async Task The_receiver_counts_as_failing_until_a_retry_succeeds(int status, string? retryAfter)
+    {
+        using var metrics = new MeterProbe(Node);
+        for (var n = 0; n < 100; n++)
+            _receiver.Answers.Enqueue((status, retryAfter));
+        var sending = SendAsync();
+
+        for (var seconds = 0; seconds < 300; seconds++)
+        {
+            Assert.Equal(1, metrics.Read("presence.webhooks.failing"));
+            await Task.Run(() => _clock.Advance(TimeSpan.FromSeconds(1)));
+        }
+
+        _receiver.Answers.Clear();
+        Assert.True(await AdvanceUntilAsync(sending));
+        Assert.Equal(0, metrics.Read("presence.webhooks.failing"));
+    }
+
+    [Fact]
+    public async Task The_receiver_no_longer_counts_as_failing_when_nothing_is_retried()
+    {
+        using var metrics = new MeterProbe(Node);
+        _receiver.Answers.Enqueue((400, null));
+        Assert.False(await _sender.SendAsync(Batch, isRetry: true, default).InTime());
+        Assert.Equal(1, metrics.Read("presence.webhooks.failing"));
+
+        _clock.Advance(TimeSpan.FromSeconds(30));
+
+        Assert.Equal(0, metrics.Read("presence.webhooks.failing"));
+    }
+
+    [Fact]
+    public async Task An_error_that_repeats_the_request_is_logged_without_the_path_and_query()
+    {
+        _receiver.Failures.Enqueue(new HttpRequestException("Invalid status line: 'POST /hooks/secret-path?token=secret-query HTTP/1.1'."));
+
+        Assert.True(await AdvanceUntilAsync(SendAsync()));
+
+        Assert.EndsWith("Invalid status line: 'POST (hidden) HTTP/1.1'.", _log.Entries.First().Text, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Request_has_one_signature_for_each_secret()
     {
