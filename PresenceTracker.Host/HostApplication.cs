@@ -89,7 +89,7 @@ internal static partial class HostApplication
         if (settings is { WebhookUrl: not null, WebhookSecret: not null } && !DesignTime.IsActive)
             builder.Services.AddHostedService<WebhookService>();
         builder.Services.AddOpenApi(OpenApiDescription.Configure);
-        settings.Telemetry.AddTo(builder.Services);
+        settings.Telemetry.AddTo(builder.Services, settings.PathBase);
 
         replaceServices?.Invoke(builder.Services);
         app = builder.Build();

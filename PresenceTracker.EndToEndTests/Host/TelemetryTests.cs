@@ -44,6 +44,70 @@ public sealed class TelemetryTests
         );
     }
 
+    [Theory]
+    [InlineData("http/protobuf", "401")]
+    [InlineData("grpc", "Unauthenticated")]
+    public async Task A_rejected_export_is_logged_once_and_without_secrets(string protocol, string cause)
+    {
+        await using var collector = await LoopbackServer.StartAsync(
+            RejectAsync,
+            protocol == "grpc" ? HttpProtocols.Http2 : HttpProtocols.Http1
+        );
+        Dictionary<string, string> variables = new()
+        {
+            ["PRESENCE_OTLP_ENDPOINT"] = $"{collector.Origin}/hunter-path?key=hunter-query",
+            ["OTEL_EXPORTER_OTLP_PROTOCOL"] = protocol,
+            ["OTEL_EXPORTER_OTLP_HEADERS"] = "Authorization=Bearer%20hunter-token",
+            ["OTEL_METRIC_EXPORT_INTERVAL"] = "200",
+        };
+        await using var host = await HostProcess.StartAsync(new HostProcessOptions { Variables = variables });
+
+        await Expect.UntilAsync(() => _requests.Count > 3, "several exports");
+        host.Terminate();
+        await host.AssertCleanExitAsync();
+
+        var warning = Assert.Single(host.Log.Split('\n'), line => line.Contains("export telemetry", StringComparison.Ordinal));
+        Assert.Matches($"warn: .*{collector.Origin}.*{cause}", warning);
+        Assert.DoesNotContain("hunter", host.Log, StringComparison.Ordinal);
+
+        async Task RejectAsync(HttpContext context)
+        {
+            await RecordAsync(context);
+            if (protocol == "grpc")
+            {
+                context.Response.ContentType = "application/grpc";
+                context.Response.Headers["grpc-status"] = "16";
+                context.Response.Headers["grpc-message"] = "Unknown token hunter-token";
+            }
+            else
+            {
+                context.Response.StatusCode = StatusCodes.Status401Unauthorized;
+                await context.Response.WriteAsync($"Unknown token hunter-token for {context.Request.Path}");
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Probes_and_scrapes_are_not_traced()
+    {
+        await using var collector = await LoopbackServer.StartAsync(RecordAsync);
+        Dictionary<string, string> variables = new()
+        {
+            ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] = $"{collector.Origin}/spans",
+            ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "http/protobuf",
+        };
+        await using var host = await HostProcess.StartAsync(new HostProcessOptions("--path-base", "/chat") { Variables = variables });
+
+        foreach (var path in (string[])["health/live", "health/ready", "metrics", "chat/health/live", "chat/metrics", "api/topics/t/count"])
+            await host.Http.GetStringAsync(path);
+        host.Terminate();
+        await host.AssertCleanExitAsync();
+
+        var spans = string.Concat(_requests.Select(request => request.Body));
+        Assert.Contains("GET /api/topics/{topic}/count", spans, StringComparison.Ordinal);
+        Assert.DoesNotMatch("/health|/metrics", spans);
+    }
+
     private Task ReceivedAsync(string path, string text) =>
         Expect.UntilAsync(
             () => _requests.Any(request => request.Path == path && request.Body.Contains(text, StringComparison.Ordinal)),

@@ -24,9 +24,12 @@ internal sealed class Telemetry(IConfiguration configuration, Uri? collector)
     /// <summary>The invalid variables that <see cref="AddTo"/> found. The specification asks for a warning instead of a failure.</summary>
     public IReadOnlyCollection<(string Name, string Expected)> IgnoredVariables => _ignored;
 
-    public void AddTo(IServiceCollection services)
+    /// <param name="pathBase">The value of <c>--path-base</c>.</param>
+    public void AddTo(IServiceCollection services, PathString pathBase)
     {
         var (metricsExporter, tracesExporter) = (ExporterOf(Metrics), ExporterOf(Traces));
+        if (metricsExporter is not null || tracesExporter is not null)
+            LogExportFailures(services);
         var telemetry = services.AddOpenTelemetry().ConfigureResource(NameService);
         telemetry.WithMetrics(metrics =>
         {
@@ -56,10 +59,22 @@ internal sealed class Telemetry(IConfiguration configuration, Uri? collector)
         telemetry.WithTracing(traces =>
             traces
                 .AddSource("PresenceTracker", "Microsoft.AspNetCore.SignalR.Server")
-                // Browsers send their token in the query, and an environment variable can turn off the library's redaction.
-                .AddAspNetCoreInstrumentation(requests => requests.EnrichWithHttpRequest = (span, _) => span.SetTag("url.query", null))
+                .AddAspNetCoreInstrumentation(requests =>
+                {
+                    requests.Filter = context => !IsProbeOrScrape(context.Request.Path, pathBase);
+
+                    // Browsers send their token in the query, and an environment variable can turn off the library's redaction.
+                    requests.EnrichWithHttpRequest = (span, _) => span.SetTag("url.query", null);
+                })
                 .AddOtlpExporter(Traces, tracesExporter)
         );
+    }
+
+    // A span begins before routing, so the path can still include the path base.
+    private static bool IsProbeOrScrape(PathString path, PathString pathBase)
+    {
+        var route = path.StartsWithSegments(pathBase, out var rest) ? rest : path;
+        return route.StartsWithSegments("/health") || route.StartsWithSegments("/metrics");
     }
 
     // The environment comes last, so that OTEL_SERVICE_NAME overrides the default.
@@ -76,6 +91,27 @@ internal sealed class Telemetry(IConfiguration configuration, Uri? collector)
         var segments = collector.AbsolutePath.TrimEnd('/').Split('/');
         var basePath = string.Join('/', segments is [.. var start, "v1", "traces" or "metrics"] ? start : segments);
         return new UriBuilder(collector) { Path = $"{basePath}/v1/{signal.ToLowerInvariant()}" }.Uri;
+    }
+
+    private void LogExportFailures(IServiceCollection services)
+    {
+        // The last word of each header's value, as in "Authorization=Bearer%20TOKEN". Hiding a short word would garble the message.
+        string[] secrets =
+        [
+            .. from variable in (string[])[$"{Prefix}HEADERS", $"{Prefix}{Metrics}_HEADERS", $"{Prefix}{Traces}_HEADERS"]
+            from header in Uri.UnescapeDataString(Text(variable) ?? "").Split(',', StringSplitOptions.TrimEntries)
+            let secret = header.Split('=', 2)[^1].Split(' ')[^1]
+            where secret.Length >= 8
+            select secret,
+        ];
+        services.AddSingleton(provider => new ExportFailureLog(
+            secrets,
+            HostProgram.Clock,
+            provider.GetRequiredService<ILogger<ExportFailureLog>>()
+        ));
+
+        // Created before the exporters, so that it is disposed after their last export.
+        services.ConfigureOpenTelemetryMeterProvider((provider, _) => provider.GetRequiredService<ExportFailureLog>());
     }
 
     /// <returns>Null if the signal is not exported.</returns>

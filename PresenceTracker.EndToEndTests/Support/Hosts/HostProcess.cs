@@ -81,6 +81,10 @@ internal sealed partial class HostProcess : ChildProcess
             return await IsReadyAsync() ? null : $"not ready\n{Log}";
         });
 
+    /// <summary>Waits until the log contains the text.</summary>
+    public Task LogsAsync(string text) =>
+        Eventually.HoldsAsync(text, ResponseTimeout, () => Task.FromResult(Log.Contains(text, StringComparison.Ordinal) ? null : Log));
+
     /// <returns>The ref of the presence.</returns>
     public async Task<string> PutAsync(string topic, string key, string lease = "30s", string meta = "{}")
     {
