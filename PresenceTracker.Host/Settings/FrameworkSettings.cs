@@ -8,12 +8,20 @@ internal static class FrameworkSettings
     private const string Logging = "Logging";
     private const string LogLevelSection = "LogLevel";
 
+    private static readonly string[] Sections = [Logging, "Kestrel", "AllowedHosts"];
+
     private static readonly (string? Section, string[] Names)[] Known =
     [
-        (null, [Logging, "Kestrel", "AllowedHosts"]),
+        (null, Sections),
         (Logging, [LogLevelSection]),
         ("Kestrel", ["Endpoints", "Certificates"]),
     ];
+
+    /// <summary>Whether a top-level key is one of ASP.NET Core.</summary>
+    public static bool IsSection(string name) => Sections.Contains(name, StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Whether a top-level key is one of ASP.NET Core, or close to one.</summary>
+    public static bool ResemblesSection(string name) => Nearest(name, Sections) is not null;
 
     /// <summary>Finds keys in a settings file that are close to a known key.</summary>
     public static IEnumerable<ConfigurationFault> FindMisspelledKeys(IConfigurationProvider file) =>
@@ -21,9 +29,7 @@ internal static class FrameworkSettings
         from name in file.GetChildKeys([], known.Section)
             .Distinct(StringComparer.OrdinalIgnoreCase)
             .Except(known.Names, StringComparer.OrdinalIgnoreCase)
-        let suggestion = known
-            .Names.Select(other => Spelling.Nearest(name, [(other, other)], other.Length / 5))
-            .FirstOrDefault(near => near is not null)
+        let suggestion = Nearest(name, known.Names)
         where suggestion is not null
         select Spelling.Unknown(known.Section is null ? name : $"{known.Section}:{name}", "a known key", suggestion);
 
@@ -63,6 +69,9 @@ internal static class FrameworkSettings
                 .LastOrDefault(text => !string.IsNullOrEmpty(text));
         }
     }
+
+    private static string? Nearest(string name, string[] known) =>
+        known.Select(other => Spelling.Nearest(name, [(other, other)], other.Length / 5)).FirstOrDefault(near => near is not null);
 
     private static IEnumerable<IConfigurationSection> EndpointCertificates(IConfiguration configuration) =>
         configuration.GetSection("Kestrel:Endpoints").GetChildren().Select(endpoint => endpoint.GetSection("Certificate"));

@@ -18,6 +18,9 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
     /// <summary>The node's address, HOCON file, transport and store. The file is read only once, because it can be a pipe.</summary>
     public required PresenceTrackerOptions Node { get; init; }
 
+    /// <summary>The sections of the HOCON file that are meant for ASP.NET Core, but do not reach it.</summary>
+    public IReadOnlyList<string> IgnoredSections { get; private set; } = [];
+
     public string? ApiKey { get; init; }
 
     public string? PreviousApiKey { get; init; }
@@ -96,6 +99,7 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
             WebhookSecret = Secrets.WebhookKeyOf(reader.Text(HostOption.WebhookSecret.Name)),
             PreviousWebhookSecret = Secrets.WebhookKeyOf(reader.Text(HostOption.PreviousWebhookSecret.Name)),
         };
+        settings.IgnoredSections = [.. FrameworkSectionsSource.FindIgnored(settings.Node.HoconDocument, configuration)];
         errors.AddRange(settings.ValidateSecret(HostOption.WebhookSecret, HostOption.PreviousWebhookSecret));
         errors.AddRange(settings.ValidateSecret(HostOption.ApiKey, HostOption.PreviousApiKey));
         if (values[HostOption.WebhookUrl.Name] is not null && reader.Text(HostOption.WebhookSecret.Name) is null)

@@ -112,7 +112,7 @@ internal sealed class SecretFile(HostOption option, string path, string content)
     public string? Content { get; private set; } = content.Trim();
 
     /// <summary>False for a pipe, which can be read only once.</summary>
-    public bool CanReload { get; } = string.IsNullOrWhiteSpace(content) || HasLength(path);
+    public bool CanReload { get; } = string.IsNullOrWhiteSpace(content) || SettingsFile.LengthOf(path) > 0;
 
     /// <returns>Whether the content has changed.</returns>
     public bool Reload()
@@ -121,7 +121,7 @@ internal sealed class SecretFile(HostOption option, string path, string content)
         try
         {
             // Opening a pipe, which has no length, would block.
-            Content = HasLength(Path) ? HoconDocument.ReadFile(Path).Trim() : "";
+            Content = SettingsFile.LengthOf(Path) > 0 ? HoconDocument.ReadFile(Path).Trim() : "";
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -130,7 +130,4 @@ internal sealed class SecretFile(HostOption option, string path, string content)
 
         return Content != before;
     }
-
-    private static bool HasLength(string path) =>
-        (File.ResolveLinkTarget(path, returnFinalTarget: true) ?? new FileInfo(path)) is FileInfo { Exists: true, Length: > 0 };
 }

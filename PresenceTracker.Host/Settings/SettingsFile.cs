@@ -14,6 +14,17 @@ internal static class SettingsFile
     // ASP.NET Core's own top-level key, which is not a misplaced option.
     private const string Urls = "urls";
 
+    /// <summary>
+    /// Makes .NET poll the settings files. By default it needs an inotify instance, and fails to start if the user's other processes have
+    /// taken all of them, as the containers of one machine can.
+    /// </summary>
+    public static void PollForChangesOnLinux()
+    {
+        const string Variable = "DOTNET_USE_POLLING_FILE_WATCHER";
+        if (OperatingSystem.IsLinux() && string.IsNullOrEmpty(Environment.GetEnvironmentVariable(Variable)))
+            Environment.SetEnvironmentVariable(Variable, "true");
+    }
+
     /// <summary>Creates a builder that reads the settings files in the program's folder.</summary>
     /// <exception cref="HostStartException">A file is too long, or is not UTF-8 or UTF-16.</exception>
     public static WebApplicationBuilder CreateBuilder()
@@ -32,21 +43,43 @@ internal static class SettingsFile
         );
 
         // The container image's settings override appsettings files, which may come from a developer's machine, but not the environment.
-        InsertAfterFiles(builder.Configuration, builder.Environment.ContentRootFileProvider, "container.json", isOptional: true);
+        var folder = builder.Environment.ContentRootFileProvider;
+        InsertAfterFiles(
+            builder.Configuration,
+            new()
+            {
+                FileProvider = folder,
+                Path = "container.json",
+                Optional = true,
+            }
+        );
         return builder;
     }
 
-    /// <summary>If <c>--config</c> names a file in the format of appsettings.json, adds it with precedence over the other files.</summary>
+    /// <summary>
+    /// Adds the file that <c>--config</c> names, with precedence over the other files: all of it if it has the format of appsettings.json,
+    /// and otherwise only the sections of ASP.NET Core.
+    /// </summary>
     public static void AddNamedFile(ConfigurationManager configuration)
     {
         var path = Read(configuration, errors: [])[HostOption.Config.Name]?.Joined.Trim();
-        if (!IsAppSettings(path))
+        if (!File.Exists(path))
             return;
 
-        var file = new FileInfo(path!);
-        Check(file);
-        InsertAfterFiles(configuration, new PhysicalFileProvider(file.DirectoryName!, ExclusionFilters.None), file.Name, isOptional: false);
+        var (file, isAppSettings) = (new FileInfo(path), IsAppSettings(path));
+        if (isAppSettings)
+            Check(file);
+        else if (LengthOf(path) is 0 or > HoconDocument.LengthMax)
+            return;
+
+        var source = isAppSettings ? new JsonConfigurationSource() : new FrameworkSectionsSource();
+        (source.FileProvider, source.Path) = (new PhysicalFileProvider(file.DirectoryName!, ExclusionFilters.None), file.Name);
+        InsertAfterFiles(configuration, source);
     }
+
+    /// <summary>Follows symbolic links. Returns 0 for a pipe, which can be read only once.</summary>
+    public static long LengthOf(string path) =>
+        (File.ResolveLinkTarget(path, returnFinalTarget: true) ?? new FileInfo(path)) is FileInfo { Exists: true } file ? file.Length : 0;
 
     /// <summary>
     /// JSON is also HOCON, so a .json file that is a valid HOCON configuration, or has Akka.NET settings, is read as HOCON and not as
@@ -60,18 +93,10 @@ internal static class SettingsFile
             .Faults()
             .IsEmpty;
 
-    private static void InsertAfterFiles(ConfigurationManager configuration, IFileProvider folder, string name, bool isOptional)
+    private static void InsertAfterFiles(ConfigurationManager configuration, JsonConfigurationSource file)
     {
         var last = configuration.Sources.Index().Last(source => source.Item is JsonConfigurationSource).Index;
-        configuration.Sources.Insert(
-            last + 1,
-            new JsonConfigurationSource
-            {
-                FileProvider = folder,
-                Path = name,
-                Optional = isOptional,
-            }
-        );
+        configuration.Sources.Insert(last + 1, file);
     }
 
     // .NET reads a file whole, and replaces invalid bytes silently. So reject both oversized files and invalid bytes, except in comment

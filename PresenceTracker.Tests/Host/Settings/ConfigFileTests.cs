@@ -1,3 +1,6 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Console;
+using Microsoft.Extensions.Options;
 using PresenceTracker.Host;
 using PresenceTracker.Host.Settings;
 
@@ -29,6 +32,45 @@ public sealed class ConfigFileTests : IDisposable
         var read = OptionsOf(HostApplication.ReadSettings(["--config", file])).Read();
 
         Assert.Equal((16, "ERROR"), (read.Settings.ShardCount, read.Config.GetString("akka.loglevel")));
+    }
+
+    [Theory]
+    [InlineData("settings.json", """ "Presence": { "ClusterName": "chat" } """)]
+    [InlineData("settings.json", """ "presence": { "cluster-name": "chat" }, "akka": { "loglevel": "ERROR" }, "redis": { "a": 1 } """)]
+    [InlineData("node.conf", """ "presence": { "cluster-name": "chat" } """)]
+    public async Task Logging_and_Kestrel_apply_in_a_JSON_file_that_is_also_valid_HOCON(string name, string others)
+    {
+        var url = $"http://127.0.0.1:{FreePorts.Take()}/";
+        var json = $$"""
+            {
+              "Logging": { "Console": { "FormatterName": "json" }, "LogLevel": { "Chat.Rooms": "Trace" } },
+              "Kestrel": { "Endpoints": { "Http": { "Url": "{{url}}" } } },
+              {{others}}
+            }
+            """;
+
+        await using var host = await HostNode.StartAsync("--config", _folder.Write(name, json));
+
+        Assert.Equal(("chat", url), (host.Tracker.Settings.ClusterName, $"{host.Url}"));
+        Assert.Equal("json", host.Services.GetRequiredService<IOptions<ConsoleLoggerOptions>>().Value.FormatterName);
+        Assert.True(host.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Chat.Rooms").IsEnabled(LogLevel.Trace));
+    }
+
+    [Theory]
+    [InlineData("Logging", "node.conf", "presence.cluster-name = chat\nLogging.LogLevel.Default = Debug")]
+    [InlineData("Kestrel", "node.json", "# HOCON\n{ presence { cluster-name: chat }, Kestrel { AddServerHeader: true } }")]
+    [InlineData("Loging", "node.json", """{ "Presence": { "ClusterName": "chat" }, "Loging": { "LogLevel": { "Default": "Debug" } } }""")]
+    public async Task A_section_of_ASP_NET_Core_that_cannot_apply_is_named_in_a_warning(string section, string name, string text)
+    {
+        using var log = new RecordingLoggerProvider("PresenceTracker.Host.StartNotice");
+
+        await using var host = await HostNode.StartAsync(
+            services => services.AddSingleton<ILoggerProvider>(log),
+            ["--config", _folder.Write(name, text)]
+        );
+
+        Assert.Equal("chat", host.Tracker.Settings.ClusterName);
+        Assert.StartsWith($"Ignoring the section {section} ", (await log.NextAsync()).Text, StringComparison.Ordinal);
     }
 
     [Fact]
