@@ -67,6 +67,34 @@ jobs:
       - run: dotnet build
       - run: dotnet test
 
+  # Builds the Dockerfile, and uses the three nodes of the Compose file through their proxy.
+  image:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    env:
+      COMPOSE_FILE: packaging/compose.yaml
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v5
+      - name: Generate the secrets
+        run: printf 'PRESENCE_API_KEY=%s\nPRESENCE_TOKEN=%s\n' "$(openssl rand -hex 32)" "$(openssl rand -hex 32)" >> "$GITHUB_ENV"
+      - run: docker compose up --build --wait --wait-timeout 180
+      - name: Check the cluster, a presence and the store
+        run: |
+          api() { curl -fsS --retry 10 --retry-all-errors -H "Authorization: Bearer $PRESENCE_API_KEY" "http://127.0.0.1:8080/$1" "${@:2}"; }
+          nodes_up() { api api/nodes | jq '[.nodes[] | select(.state == "up")] | length'; }
+          for _ in {1..30}; do [ "$(nodes_up)" = 3 ] || sleep 1; done
+          test "$(nodes_up)" = 3
+          api api/topics/lobby/presences/ann -X PUT --json '{}'
+          api api/topics/lobby/count | jq -e '.keys == 1'
+          api 'api/bans?key=troll&seconds=60' -X PUT
+      - if: failure()
+        run: docker compose logs
+      - if: always()
+        run: docker compose down --volumes
+
   areas:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
@@ -128,7 +156,7 @@ jobs:
 
   packages:
     if: github.ref_type == 'tag'
-    needs: [linux, default-suite, newest-sdk]
+    needs: [linux, default-suite, newest-sdk, image]
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:

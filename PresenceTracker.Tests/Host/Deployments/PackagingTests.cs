@@ -80,6 +80,17 @@ public sealed partial class PackagingTests
     }
 
     [Fact]
+    public void The_workflow_starts_the_Compose_file_with_its_required_variables()
+    {
+        var workflow = Repository.Read(".github", "workflows", "ci.yml");
+        var required = Regex.Matches(Repository.Read("packaging", "compose.yaml"), @"\$\{(\w+):\?");
+
+        Assert.Matches(@"(?s)COMPOSE_FILE: packaging/compose\.yaml\s.*docker compose up --build", workflow);
+        Assert.NotEmpty(required);
+        Assert.All(required, variable => Assert.Contains($"{variable.Groups[1].Value}=", workflow, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void The_image_starts_the_program()
     {
         var entry = JsonSerializer.Deserialize<string[]>(Regex.Match(Image, "^ENTRYPOINT (.+)$", RegexOptions.Multiline).Groups[1].Value)!;
