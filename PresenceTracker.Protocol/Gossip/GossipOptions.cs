@@ -48,8 +48,8 @@ public sealed record GossipOptions
     public static readonly TimeSpan PushAgeMax = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Longest wait before handled pushes are acknowledged. Default 250 ms: a quarter of <see cref="PushAgeMax"/>. At ten changes a second,
-    /// three changes share an acknowledgement. With 50 ms, each change had its own.
+    /// Longest wait before handled pushes are acknowledged. Default 250 ms: a quarter of <see cref="PushAgeMax"/>. The delay lets several
+    /// pushes share one acknowledgement.
     /// </summary>
     public TimeSpan AckDelay { get; init; } = TimeSpan.FromMilliseconds(250);
 

@@ -75,33 +75,64 @@ internal sealed class FilteredPages(PageFilter filter, PageCounter counter)
 
     private void Update(Viewer[] viewers, SortIndex index, Func<Viewer, HiddenKeys> hiddenKeysOf, ViewDeliveries deliveries)
     {
-        // Viewers of the same page share its array of rows, so each difference is computed once.
         var reader = new PageReader(index.Select(filter));
-        Dictionary<(ViewEntry[] Before, ViewEntry[] After, PageTotals? Totals, int? Offset), ViewChange> changes = [];
+        Dictionary<PageTransition, ViewChange> changes = [];
         foreach (var viewer in viewers)
         {
             var hidden = hiddenKeysOf(viewer);
-            var isNew = !_shown.TryGetValue(viewer, out var shown);
-            var page = reader.Read(viewer.Query, hidden, isNew ? null : shown.Page);
-            ViewEntry[] before = isNew ? [] : shown.Page.Rows;
-            PageTotals? totals = isNew ? counter.Count(index, filter, hidden) : null;
-            int? offset = viewer.Query.AnchorRow is not null && (isNew || page.Offset != shown.Page.Offset) ? page.Offset : null;
-            if (!changes.TryGetValue((before, page.Rows, totals, offset), out var change))
-            {
-                change = PageChange.Between(before, page.Rows, isNew ? null : shown.Totals, totals ?? shown.Totals, offset);
-                changes[(before, page.Rows, totals, offset)] = change = deliveries.Intern(change);
-            }
-
-            deliveries.Add(viewer, change);
-
-            if (page.Range != shown.Page.Range || hidden != viewer.AppliedHiddenKeys)
-            {
-                Remove(viewer);
-                viewer.AppliedHiddenKeys = hidden;
-                RangesOf(viewer).Add(page.Range, viewer);
-            }
-
-            _shown[viewer] = (page, totals ?? shown.Totals);
+            if (_shown.TryGetValue(viewer, out var shown))
+                Reread(viewer, hidden, shown.Page, shown.Totals);
+            else
+                Open(viewer, hidden);
         }
+
+        void Open(Viewer viewer, HiddenKeys hidden)
+        {
+            var page = reader.Read(viewer.Query, hidden);
+            var totals = counter.Count(index, filter, hidden);
+            int? offset = viewer.Query.AnchorRow is null ? null : page.Offset;
+            Deliver(viewer, new PageTransition(Before: [], page.Rows, totals, offset));
+            IndexByRange(viewer, hidden, page.Range);
+            _shown[viewer] = (page, totals);
+        }
+
+        void Reread(Viewer viewer, HiddenKeys hidden, PageContent before, PageTotals totals)
+        {
+            var page = reader.Read(viewer.Query, hidden, before);
+            int? offset = viewer.Query.AnchorRow is null || page.Offset == before.Offset ? null : page.Offset;
+            Deliver(viewer, new PageTransition(before.Rows, page.Rows, FirstTotals: null, offset));
+            if (page.Range != before.Range || hidden != viewer.AppliedHiddenKeys)
+                IndexByRange(viewer, hidden, page.Range);
+            _shown[viewer] = (page, totals);
+        }
+
+        void Deliver(Viewer viewer, PageTransition transition)
+        {
+            if (!changes.TryGetValue(transition, out var change))
+                changes[transition] = change = deliveries.Intern(transition.ToChange());
+            deliveries.Add(viewer, change);
+        }
+    }
+
+    private void IndexByRange(Viewer viewer, HiddenKeys hidden, RowRange range)
+    {
+        Remove(viewer);
+        viewer.AppliedHiddenKeys = hidden;
+        RangesOf(viewer).Add(range, viewer);
+    }
+
+    /// <summary>
+    /// What a viewer's page changes from and to. Viewers of the same page share its arrays of rows, so their transitions are equal, and
+    /// the difference is computed once.
+    /// </summary>
+    /// <param name="FirstTotals">Null unless the page has just been opened.</param>
+    /// <param name="NewOffset">Null unless the page follows a row, and has opened or moved.</param>
+    private readonly record struct PageTransition(ViewEntry[] Before, ViewEntry[] After, PageTotals? FirstTotals, int? NewOffset)
+    {
+        // Equal totals before and after leave the totals out of the change.
+        public ViewChange ToChange() =>
+            FirstTotals is { } totals
+                ? PageChange.Between(Before, After, totalsBefore: null, totals, NewOffset)
+                : PageChange.Between(Before, After, totalsBefore: default(PageTotals), totals: default, NewOffset);
     }
 }
