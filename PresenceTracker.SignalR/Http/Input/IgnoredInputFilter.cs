@@ -1,3 +1,4 @@
+using System.Net;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http.Metadata;
@@ -21,6 +22,7 @@ internal sealed partial class IgnoredInputFilter
 
     private readonly Dictionary<string, ParameterInfo> _parameters;
     private readonly ParameterInfo[] _scope;
+    private readonly bool _isBan;
     private readonly ILogger _logger;
     private readonly HashSet<string> _warnings = [];
     private LogThrottle? _throttle;
@@ -29,6 +31,7 @@ internal sealed partial class IgnoredInputFilter
     {
         _parameters = route.MethodInfo.GetParameters().Where(IsFromUrl).ToDictionary(own => own.Name!, StringComparer.OrdinalIgnoreCase);
         _scope = [.. _parameters.Values.Where(own => ScopeParameters.Contains(own.Name!))];
+        _isBan = route.MethodInfo.DeclaringType == typeof(BanEndpoints);
         _logger = route.ApplicationServices.GetRequiredService<ILogger<IgnoredInputFilter>>();
 
         static bool IsFromUrl(ParameterInfo own) =>
@@ -49,16 +52,21 @@ internal sealed partial class IgnoredInputFilter
     {
         var http = call.HttpContext;
         var scope = HttpMethods.IsGet(http.Request.Method) ? [] : _scope;
+        HashSet<string>? flags = null;
         List<string>? ignored = null;
         foreach (var (name, values) in http.Request.Query)
         {
             if (!_parameters.TryGetValue(name, out var own))
             {
                 foreach (var value in values)
-                    RejectIfMeantForAbsent(call, scope, name, value ?? "", "the query");
+                {
+                    if (value is not "" || (flags ??= FlagsOf(http.Request.QueryString)).Contains(name))
+                        RejectIfMeantForAbsent(call, scope, new(name, value ?? ""), "the query");
+                }
             }
-            else if (values.Count > 1 && scope.Contains(own))
+            else if (values.Count > 1 && scope.Contains(own) && !IsOverriddenByPath(call, own))
             {
+                // PathNamesMiddleware has removed equal repetitions.
                 Refusal.Invalid($"The parameter '{own.Name}' is repeated. Send one request for each value.").Throw();
             }
 
@@ -78,48 +86,62 @@ internal sealed partial class IgnoredInputFilter
     private async Task<bool> CheckBodyAsync(EndpointFilterInvocationContext call)
     {
         var hasIgnoredField = false;
-        foreach (var (name, value) in await UnreadBody.ReadFieldsAsync(call.HttpContext).ConfigureAwait(false))
+        foreach (var field in await UnreadBody.ReadFieldsAsync(call.HttpContext).ConfigureAwait(false))
         {
-            if (_parameters.TryGetValue(name, out var own) && call.Arguments[own.Position] is { } used)
+            var (name, value, isDescription) = field;
+            if (!isDescription && _parameters.TryGetValue(name, out var own) && call.Arguments[own.Position] is { } used)
             {
                 // Some clients send each parameter in both places. An application's filter may have replaced the argument.
                 if (value == $"{used}" || value == call.HttpContext.Request.Query[name])
                     continue;
-                if (_scope.Contains(own))
+
+                // A client may send the meta, whose own topic or key says nothing about the presence that the path names.
+                if (_scope.Contains(own) && used is not PathName)
                     Refusal.Invalid($"The field '{name}' in the body differs from the URL. This route reads only the URL.").Throw();
             }
 
-            RejectIfMeantForAbsent(call, _scope, name, value, "the body");
+            RejectIfMeantForAbsent(call, _scope, field, "the body");
             hasIgnoredField = true;
         }
 
         return hasIgnoredField;
     }
 
-    private static void RejectIfMeantForAbsent(
-        EndpointFilterInvocationContext call,
-        ParameterInfo[] scope,
-        string name,
-        string value,
-        string place
-    )
+    private void RejectIfMeantForAbsent(EndpointFilterInvocationContext call, ParameterInfo[] scope, InputField field, string place)
     {
         // A route with names in its path concerns one presence.
         var isSearch = HttpMethods.IsDelete(call.HttpContext.Request.Method) && scope.All(own => own.ParameterType != typeof(PathName));
         foreach (var own in scope)
         {
-            if (call.Arguments[own.Position] is null && ScopeParameters.IsMeantAs(own.Name!, name, value, isSearch))
+            if (call.Arguments[own.Position] is not null || !ScopeParameters.IsMeantAs(own.Name!, field.Name, field.Value, isSearch))
+                continue;
+
+            // A query or a form nests its fields as in project[topic].
+            var names = field.Name.Split('[', ']', '.');
+            var isDescription =
+                field.IsDescription
+                || !(names.Any(ScopeParameters.IsFilter) || ScopeParameters.IsMeantAs(own.Name!, names[0], field.Value, isSearch));
+
+            // A ban's topic counts at any depth, as in {"ban":{"topic":"a"}}, because without it the user is banned everywhere.
+            if (!isDescription || (_isBan && own.Name == "topic"))
             {
-                var sent = $"'{Excerpt.Of(name)}' in {place}";
+                var sent = $"'{Excerpt.Of(field.Name)}' in {place}";
                 Refusal.Invalid($"This route does not read {sent}. Use the query parameter '{own.Name}', or remove it.").Throw();
             }
         }
     }
 
+    // As in ?hidden, which means hidden=true. The parsed query has the same empty value as for ?hidden=.
+    private static HashSet<string> FlagsOf(QueryString query) =>
+        new(
+            $"{query}".TrimStart('?').Split('&').Where(pair => !pair.Contains('=')).Select(pair => WebUtility.UrlDecode(pair)),
+            StringComparer.OrdinalIgnoreCase
+        );
+
     // The query has a name of the path only if the path has the placeholder, which middleware may have replaced by now.
     private static bool IsOverriddenByPath(EndpointFilterInvocationContext call, ParameterInfo own) =>
         call.Arguments[own.Position] is PathName name
-        && name.Value != call.HttpContext.Request.Query[own.Name!]
+        && name.Value != call.HttpContext.Request.Query[own.Name!].ToString()
         && !RawPath.Split(RawPath.Of(call.HttpContext)).Contains(RawPath.Placeholder);
 
     // A name without a value can be a secret itself, as in ?TOKEN, also with Base64 padding.

@@ -31,9 +31,15 @@ internal static partial class ScopeParameters
         };
     }
 
+    /// <summary>Whether the fields of a nested object are conditions. Those of any other object, such as a project, describe it.</summary>
+    public static bool IsFilter(string name) => Filter().IsMatch(name);
+
     private static bool IsOff(string value) => value.ToLowerInvariant() is "false" or "0" or "no" or "off";
 
     private static bool IsOn(string value) => value.ToLowerInvariant() is "true" or "1" or "yes" or "on" or "visible" or "public";
+
+    [GeneratedRegex("^(filters?|where|params?|only|query|scope)$", RegexOptions.IgnoreCase)]
+    private static partial Regex Filter();
 
     [GeneratedRegex($"{Prefix}(channel|chan|room|chatroom|chat|group|lobby|conversation|prefix){Suffix}")]
     private static partial Regex Topic();

@@ -24,11 +24,11 @@ internal static partial class UnreadBody
         context.Request.ContentLength != 0 && context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody != false;
 
     /// <returns>
-    /// The fields at any depth, except those that are null. The value of an object or an array is its opening bracket. Plain text is one
-    /// field without a name.
+    /// The fields at any depth, except those that are null or empty. The value of an object or an array is its opening bracket. Plain text
+    /// is one field without a name.
     /// </returns>
     /// <exception cref="LimitExceededException">The body is too large to check.</exception>
-    public static async Task<List<(string Name, string Value)>> ReadFieldsAsync(HttpContext context)
+    public static async Task<List<InputField>> ReadFieldsAsync(HttpContext context)
     {
         // The application's middleware may have read the body already.
         if (context.Request.Body.CanSeek)
@@ -43,30 +43,41 @@ internal static partial class UnreadBody
         var isMultipart = text.TrimStart().StartsWith("--", StringComparison.Ordinal);
         var matches = (isMultipart ? Part() : Pair()).Matches(text);
         return matches.Count == 0 && text.Any(char.IsLetterOrDigit)
-            ? [("", text)]
-            : [.. matches.Select(match => (Text(match, "name"), Text(match, "value")))];
+            ? [new("", text)]
+            : [.. matches.Where(match => !IsEmpty(match)).Select(match => new InputField(Text(match, "name"), Text(match, "value")))];
+
+        // A value can also continue on the next line or in a nested element, so it is empty only if the next field or the end follows.
+        bool IsEmpty(Match match) =>
+            match.Groups["value"].Length == 0 && text.AsSpan(match.Index + match.Length).TrimStart() is [] or ['&', ..] or ['-', '-', ..];
 
         string Text(Match match, string group) => isMultipart ? match.Groups[group].Value : WebUtility.UrlDecode(match.Groups[group].Value);
     }
 
     /// <returns>Null unless the body is valid JSON with at least one member.</returns>
-    private static List<(string, string)>? JsonFieldsOf(byte[] body)
+    private static List<InputField>? JsonFieldsOf(byte[] body)
     {
-        List<(string, string)>? fields = null;
+        List<InputField>? fields = null;
+
+        // The members that enclose the current one, outermost first.
+        List<(int Depth, bool IsFilter)> parents = [];
         var json = new Utf8JsonReader(body, JsonOptions);
         try
         {
             while (json.Read())
             {
                 if (json.TokenType != JsonTokenType.PropertyName)
+                {
+                    while (parents is [.., var last] && last.Depth >= json.CurrentDepth)
+                        parents.RemoveAt(parents.Count - 1);
                     continue;
+                }
 
                 fields ??= [];
                 var name = json.GetString()!;
-                if (json.Read() && json.TokenType != JsonTokenType.Null)
-                    fields.Add(
-                        (name, json.TokenType == JsonTokenType.String ? json.GetString()! : Encoding.UTF8.GetString(json.ValueSpan))
-                    );
+                if (json.Read() && ValueOf(json) is { Length: > 0 } value)
+                    fields.Add(new(name, value, IsDescription: parents.Count > 0 && !parents.Exists(parent => parent.IsFilter)));
+                if (json.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray)
+                    parents.Add((json.CurrentDepth, ScopeParameters.IsFilter(name)));
             }
 
             return fields;
@@ -77,6 +88,17 @@ internal static partial class UnreadBody
         }
     }
 
+    // Looks ahead in a copy of the reader.
+    private static string? ValueOf(Utf8JsonReader json) =>
+        json.TokenType switch
+        {
+            JsonTokenType.Null => null,
+            JsonTokenType.String => json.GetString(),
+            JsonTokenType.StartObject => json.Read() && json.TokenType == JsonTokenType.EndObject ? null : "{",
+            JsonTokenType.StartArray => json.Read() && json.TokenType == JsonTokenType.EndArray ? null : "[",
+            _ => Encoding.UTF8.GetString(json.ValueSpan),
+        };
+
     // A field of a form, of XML, or of JSON whose quotes a shell has removed or escaped.
     [GeneratedRegex("""(^|[&?{<,;\n])[ \t\\"']*(?<name>[\w.%\[\]-]+)[ \\"']*[=:>][ \\"']*(?<value>[^&{}<,\\"'\r\n]*)""")]
     private static partial Regex Pair();
@@ -85,3 +107,7 @@ internal static partial class UnreadBody
     [GeneratedRegex("""(?im)^Content-Disposition: *form-data; *name="?(?<name>(?>[^";\r\n]*)).*\n(\S.*\n){0,5}\r?\n(?<value>[^\r\n]*)""")]
     private static partial Regex Part();
 }
+
+/// <summary>A field of a query or a body that its route does not read.</summary>
+/// <param name="IsDescription">Whether it belongs to a nested object that is no filter.</param>
+internal readonly record struct InputField(string Name, string Value, bool IsDescription = false);

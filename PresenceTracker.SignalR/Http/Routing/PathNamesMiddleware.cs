@@ -7,7 +7,7 @@ namespace PresenceTracker.SignalR.Http;
 /// <summary>
 /// Puts the topics and keys that are missing from <see cref="HttpRequest.Path"/> into it: <c>.</c> and <c>..</c>, which the server has
 /// removed, and names that are given in the query. The application's middleware and the router then see the real names. Like the router,
-/// it is case-insensitive. It leaves the application's own routes alone.
+/// it is case-insensitive. It also removes <see cref="RepeatedParameters"/>. It leaves the application's own routes alone.
 /// </summary>
 internal sealed class PathNamesMiddleware(RequestDelegate next, EndpointDataSource? endpoints = null)
 {
@@ -23,6 +23,8 @@ internal sealed class PathNamesMiddleware(RequestDelegate next, EndpointDataSour
         ["api", "topics", "{topic}", "messages"],
         ["api", "keys", "{key}"],
     ];
+
+    private static readonly string[] WritesWithoutNames = ["api/presences", "api/bans", "api/last-seen"];
 
     private MappedRoutes Mapped
     {
@@ -40,6 +42,9 @@ internal sealed class PathNamesMiddleware(RequestDelegate next, EndpointDataSour
     {
         var request = context.Request;
         var routed = request.Path.Value.AsSpan();
+        if (!HttpMethods.IsGet(request.Method) && MayBeApiPath(routed))
+            RemoveEqualRepetitions(request);
+
         var raw = RawPath.Of(context);
         if (raw.IsEmpty || !(MayBeApiPath(raw) || MayBeApiPath(routed)))
             return next(context);
@@ -80,6 +85,24 @@ internal sealed class PathNamesMiddleware(RequestDelegate next, EndpointDataSour
         }
 
         return next(context);
+    }
+
+    private void RemoveEqualRepetitions(HttpRequest request)
+    {
+        if (!request.Query.Any(parameter => parameter.Value.Count > 1))
+            return;
+
+        var path = RawPath.Split(request.PathBase.Add(request.Path).Value.AsSpan().TrimEnd('/'));
+        var isWithoutNames =
+            path is [.., var api, var last] && WritesWithoutNames.Contains($"{api}/{last}", StringComparer.OrdinalIgnoreCase);
+        if (
+            (RouteAtEndOf(path)?.Length ?? (isWithoutNames ? 2 : null)) is { } length
+            && !Mapped.BelongsToApplication(path, path.Length - length)
+            && !Mapped.HasApplicationRoute(path)
+        )
+        {
+            request.QueryString = RepeatedParameters.WithoutEqualRepetitions(request.QueryString);
+        }
     }
 
     private bool TrySkip(HttpContext context, int prefixLength)

@@ -25,7 +25,10 @@ public sealed class IgnoredInputTests(SharedHost host)
     [InlineData(Ban + "&Room=TOPIC", "Room", "topic")]
     [InlineData(Ban + "&room_id=7", "room_id", "topic")]
     [InlineData(Ban + "&channelName=TOPIC", "channelName", "topic")]
-    [InlineData(Ban + "&channel=", "channel", "topic")]
+    [InlineData(Ban + "&channel=&channel=TOPIC", "channel", "topic")]
+    [InlineData(Ban + "&ban[topic]=TOPIC", "ban[topic]", "topic")]
+    [InlineData(Remove + "&filter[topic]=TOPIC", "filter[topic]", "topic")]
+    [InlineData(Remove + "&topic[in]=TOPIC", "topic[in]", "topic")]
     [InlineData(Ban + "&topics=TOPIC", "topics", "topic")]
     [InlineData(Ban + "&topic[]=TOPIC", "topic[]", "topic")]
     [InlineData(Ban + "&topic%5B0%5D=TOPIC", "topic[0]", "topic")]
@@ -69,7 +72,13 @@ public sealed class IgnoredInputTests(SharedHost host)
     [InlineData(Ban, """{"Topic":"TOPIC"}""", "application/x-www-form-urlencoded", "Topic")]
     [InlineData(Ban, """{"reason":"spam","channel":"TOPIC"}""", "text/plain", "channel")]
     [InlineData(Ban, """{"topics":["TOPIC"]}""", "application/json", "topics")]
-    [InlineData(Ban, """{"topic":""}""", "application/json", "topic")]
+    [InlineData(Ban, """{"ban":{"topic":"TOPIC"}}""", "application/json", "topic")]
+    [InlineData(Unban, """{"data":{"channel":"TOPIC"}}""", "application/json", "channel")]
+    [InlineData(Ban, "<ban><topic><id>7</id></topic></ban>", "application/xml", "topic")]
+    [InlineData(Remove, """{"data":{"where":{"or":[{"topic":"TOPIC"}]}}}""", "application/json", "topic")]
+    [InlineData(Remove, """{"project":{"id":7},"room":{"id":7}}""", "application/json", "room")]
+    [InlineData(Remove, """[{"project":{"id":7}},{"topic":"TOPIC"}]""", "application/json", "topic")]
+    [InlineData(Untrack, """{"filter":{"owner":"other"}}""", "application/json", "owner")]
     [InlineData(Ban, """[{"params":{"topic":7}}]""", "application/json", "topic")]
     [InlineData(Ban, """{"seconds":60}""", "application/json", "seconds")]
     [InlineData(Ban, "'{topic:TOPIC}'", "application/json", "topic")]
@@ -111,6 +120,7 @@ public sealed class IgnoredInputTests(SharedHost host)
     [Theory]
     [InlineData(Ban + "&topic=", null)]
     [InlineData(Ban + "&topic", null)]
+    [InlineData(Ban + "&topic=&topic=", null)]
     [InlineData(Unban + "&topic=", null)]
     [InlineData(Remove + "&topic=", null)]
     [InlineData(Remove + "&owner=", null)]
@@ -128,6 +138,12 @@ public sealed class IgnoredInputTests(SharedHost host)
     [InlineData("", "Spam in the room: twice")]
     [InlineData("", """{"topic":null,"reason":"topic: spam"}""")]
     [InlineData("", """{"key":"KEY","seconds":600}""")]
+    [InlineData("", """{"topic":"","topics":[],"room":{}}""")]
+    [InlineData("", "topic=&reason=spam&channel=")]
+    [InlineData("", "--b\r\nContent-Disposition: form-data; name=topic\r\n\r\n\r\n--b--\r\n")]
+    [InlineData("", """{"moderator":{"key":"cat","seconds":5}}""")]
+    [InlineData("&channel=", null)]
+    [InlineData("&key=KEY&seconds=600", null)]
     [InlineData("&user=moderator&request_id=7&api_key=1", null)]
     public async Task A_ban_without_any_topic_applies_everywhere(string query, string? body)
     {
@@ -139,6 +155,7 @@ public sealed class IgnoredInputTests(SharedHost host)
     [Theory]
     [InlineData("&Topic=TOPIC", null)]
     [InlineData("&topic=TOPIC&channel=web", null)]
+    [InlineData("&topic=TOPIC", """{"topic":"","report":{"topic":"cats"}}""")]
     [InlineData("&topic=TOPIC", """{"topic":"TOPIC"}""")]
     [InlineData("&topic=TOPIC%26%2C+x", "topic=TOPIC%26%2C+x&key=KEY")]
     public async Task A_ban_with_its_topic_in_the_query_applies_to_that_topic(string query, string? body)
@@ -152,6 +169,8 @@ public sealed class IgnoredInputTests(SharedHost host)
     [InlineData("")]
     [InlineData("&hidden=false")]
     [InlineData("&visible=true")]
+    [InlineData("&hidden=&visible=")]
+    [InlineData("&lease=1h&invisible=false&invisible=false")]
     [InlineData("&device=phone&session_id=7&user=bob&channel=web")]
     public async Task A_track_keeps_a_meta_whose_fields_are_named_like_parameters(string query)
     {
@@ -162,6 +181,40 @@ public sealed class IgnoredInputTests(SharedHost host)
         await AssertAcceptedAsync("POST /api/topics/TOPIC/messages?" + query, Fields);
 
         Assert.Equal([Fields, Fields], _node.Tracker.GetByKey(_key).Select(presence => $"{presence.Meta}"));
+    }
+
+    [Theory]
+    [InlineData(Untrack, """{"topic":"cats","key":"C"}""")]
+    [InlineData(Untrack, """{"project":{"key":"P","owner":"bob"},"owner":""}""")]
+    [InlineData(Untrack + "topic=a&topic=b&owners=", null)]
+    [InlineData("DELETE /api/topics/-/presences/-?topic=TOPIC&topic=TOPIC&key=KEY&key=", """{"topic":"cats"}""")]
+    [InlineData(Remove + "&key=KEY&channel=&disconnect=true&disconnect=true", null)]
+    [InlineData(Remove, """{"project":{"key":"P","topic":"cats"},"friends":[{"session":7}]}""")]
+    [InlineData(Remove, "project[topic]=cats")]
+    [InlineData("DELETE /rooms/data/presences?key=KEY&channel=", """{"project":{"key":"P"}}""")]
+    public async Task A_part_that_could_not_change_the_result_does_not_prevent_a_removal(string request, string? body)
+    {
+        await _node.PutAsync(_topic, _key);
+
+        await AssertAcceptedAsync(request, body);
+
+        Assert.Empty(_node.Tracker.GetByKey(_key));
+    }
+
+    [Fact]
+    public async Task An_equal_repetition_counts_as_one_value()
+    {
+        await AssertAcceptedAsync(Track + "&owner=web&OWNER=w%65b", null);
+        await AssertAcceptedAsync(Bulk + "&owner=&owner=web&owner=web", """{"topic":"TOPIC","key":"KEY"}""");
+        Assert.Equal(["lease:web", "lease:web"], _node.Tracker.GetByKey(_key).Select(presence => presence.Owner));
+
+        await AssertAcceptedAsync(Untrack + "owner=web&owner=web", null);
+        await AssertAcceptedAsync(Ban + "&topic=TOPIC&topic=TOPIC", """{"topic":"TOPIC"}""");
+        Assert.Equal(_topic, _node.Tracker.FindBan(_topic, _key)?.Topic);
+
+        await AssertAcceptedAsync(Unban + "&topic=TOPIC&topic=TOPIC", null);
+        await AssertAcceptedAsync("DELETE /api/last-seen?key=KEY&key=KEY", null);
+        Assert.Null(_node.Tracker.FindBan(_topic, _key));
     }
 
     [Fact]
