@@ -19,7 +19,7 @@ public sealed partial class Tracker
     /// <para>Await <see cref="Ready"/> first. Until then, a login can lose to an older one on a node whose clock is ahead.</para>
     /// <para>This is not a lock. Sessions overlap briefly, and each side of a network partition can have its own.</para>
     /// </remarks>
-    /// <param name="owner">A connection or an actor. The login of an actor or of <see cref="Owner.Until"/> ends with it.</param>
+    /// <param name="owner">A connection or an actor. The login ends with any owner but <see cref="Owner.Connection"/>.</param>
     /// <param name="sessionsMax">The most sessions of the key. At least 1. Use the same value for all of its logins.</param>
     /// <returns>The login. Until it is disposed, calls with the same key and owner return it again.</returns>
     /// <exception cref="ArgumentException">The owner is a lease, or an actor that came from <see cref="Owner.Of"/>.</exception>

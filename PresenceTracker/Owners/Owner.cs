@@ -21,7 +21,7 @@ public abstract record Owner
     /// <summary>The owner's id in the form <c>kind:name</c>, as it appears in <see cref="Protocol.Presences.Presence.Owner"/>.</summary>
     public abstract string Id { get; }
 
-    /// <summary>Null unless the owner came from <see cref="Until"/>.</summary>
+    /// <summary>Null unless the owner came from <see cref="Until"/> or <see cref="UntilDisposed"/>.</summary>
     internal ConnectionLifetime? Lifetime { get; private init; }
 
     internal bool HasEnded => Lifetime is { Token.IsCancellationRequested: true };
@@ -51,6 +51,15 @@ public abstract record Owner
     }
 
     /// <summary>
+    /// Creates an owner for a <c>using</c> statement in the method that serves a connection, such as a WebSocket or a gRPC stream. Disposal
+    /// starts the leave grace of its presences, and ends its logins. Later track calls change nothing, and return
+    /// <see cref="Protocol.Replication.TrackStatus.NotTracked"/>.
+    /// </summary>
+    /// <remarks>Each call creates another owner, with a unique connection id, as <see cref="Until"/> does.</remarks>
+    /// <param name="aborted">Ends the owner before its disposal. For example, pass <c>HttpContext.RequestAborted</c>.</param>
+    public static DisposableOwner UntilDisposed(CancellationToken aborted = default) => new(aborted);
+
+    /// <summary>
     /// Creates an owner for a connection that ends when a token is canceled. That starts the leave grace of its presences, and ends its
     /// logins. Later track calls change nothing, and return <see cref="Protocol.Replication.TrackStatus.NotTracked"/>.
     /// </summary>
@@ -60,13 +69,13 @@ public abstract record Owner
     /// </remarks>
     /// <param name="closed">
     /// Must be canceled however the connection ends. Disposing its source does not cancel it, and ASP.NET Core does not cancel the token of
-    /// a request that your handler ends.
+    /// a request that ends normally. For a request, use <see cref="UntilDisposed"/>.
     /// </param>
     /// <exception cref="ArgumentException">The token can never be canceled.</exception>
     public static Owner Until(CancellationToken closed)
     {
         if (!closed.CanBeCanceled)
-            throw new ArgumentException("The token can never be canceled. Pass one that ends with the connection.", nameof(closed));
+            throw new ArgumentException("The token can never be canceled. Pass another one, or use Owner.UntilDisposed.", nameof(closed));
 
         var id = string.Create(CultureInfo.InvariantCulture, $"{GeneratedIdPrefix}-{Interlocked.Increment(ref _lastGeneratedId)}");
         return new ConnectionOwner(id) { Lifetime = new ConnectionLifetime(id, closed) };

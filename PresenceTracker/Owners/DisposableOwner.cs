@@ -1,0 +1,42 @@
+using System.Diagnostics.CodeAnalysis;
+using PresenceTracker.Owners;
+
+namespace PresenceTracker;
+
+/// <summary>
+/// The owner of a connection that ends when it is disposed. Create it with <see cref="Owner.UntilDisposed"/>, and pass it wherever an
+/// <see cref="Owner"/> is expected. Thread-safe.
+/// </summary>
+public sealed class DisposableOwner : IDisposable
+{
+    private readonly Owner _owner;
+    private CancellationTokenSource? _ended;
+
+    internal DisposableOwner(CancellationToken aborted)
+    {
+        _ended = CancellationTokenSource.CreateLinkedTokenSource(aborted);
+        _owner = Owner.Until(_ended.Token);
+    }
+
+    /// <inheritdoc cref="Owner.Id"/>
+    public string Id => _owner.Id;
+
+    /// <inheritdoc cref="ToOwner"/>
+    [return: NotNullIfNotNull(nameof(owner))]
+    public static implicit operator Owner?(DisposableOwner? owner) => owner?._owner;
+
+    /// <summary>Converts to an <see cref="Owner"/> that has the same id, and ends at the same time.</summary>
+    public Owner ToOwner() => _owner;
+
+    /// <summary>
+    /// Starts the leave grace of the owner's presences, and ends its logins. It does not wait for the tracker. Further calls do nothing.
+    /// </summary>
+    public void Dispose()
+    {
+        using var ended = Interlocked.Exchange(ref _ended, null);
+        ended?.Cancel();
+    }
+
+    /// <summary>Returns <see cref="Id"/>.</summary>
+    public override string ToString() => Id;
+}
