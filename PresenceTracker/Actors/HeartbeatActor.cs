@@ -69,7 +69,8 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerAct
                 Runtime.Metrics.Violated(violation.ToString(), from);
                 break;
             case GossipEffect.ReportPause(var duration):
-                Log.NodePaused((long)duration.TotalSeconds);
+                if (!Runtime.HasFakeClock)
+                    Log.NodePaused((long)duration.TotalSeconds);
                 break;
             default:
                 base.Execute(effect);

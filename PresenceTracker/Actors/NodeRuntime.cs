@@ -84,6 +84,9 @@ internal sealed class NodeRuntime : INodeContext
 
     public TimeProvider SystemClock { get; }
 
+    /// <summary>Whether an application's test advances <see cref="Clock"/>, so that a jump is no pause of the process.</summary>
+    public bool HasFakeClock { get; init; }
+
     public PresenceJsonSetup? Json { get; init; }
 
     public UnmarkedFields? UnmarkedFields { get; init; }

@@ -23,6 +23,7 @@ internal static partial class DefaultSection
     /// <summary>Returns a copy with the section's values for options not set in code, or the original if it is ignored.</summary>
     public static PresenceTrackerOptions Apply(PresenceTrackerOptions options, IConfiguration configuration, ILogger logger)
     {
+        WarnOfSimilarSections(options, configuration, logger);
         var merged = options.Copy();
         List<ConfigurationFault> unknown = [];
         var values = new SectionSource(NodeSection.Names, merged.SectionFaults, unknown) { Skips = options.IsSetInCode }
@@ -60,6 +61,21 @@ internal static partial class DefaultSection
         return merged;
     }
 
+    /// <summary>Options that are set in code cause no warning, because the application may have read them from that section.</summary>
+    private static void WarnOfSimilarSections(PresenceTrackerOptions options, IConfiguration configuration, ILogger logger)
+    {
+        foreach (var section in configuration.GetChildren())
+        {
+            if (section.Key.Length == Name.Length || !section.Key.StartsWith(Name, StringComparison.OrdinalIgnoreCase))
+                continue;
+
+            var values = new SectionSource(NodeSection.Names, faults: []) { Skips = options.IsSetInCode }.Read(section);
+            var isOwnName = Spelling.Letters(section.Key).Equals(nameof(PresenceTracker), StringComparison.OrdinalIgnoreCase);
+            if (values.Exists(value => !value.IsBlank && (isOwnName || value.Key != NodeSection.Token)))
+                SimilarSectionIgnored(logger, section.Key, string.Join(", ", values.Take(KeysLoggedMax).Select(value => value.Origin)));
+        }
+    }
+
     /// <summary>Whether other machines can reach the node. HOCON can override the address that it listens on.</summary>
     private static bool IsReachable(PresenceTrackerOptions options) =>
         options.Transport is not null
@@ -83,4 +99,12 @@ internal static partial class DefaultSection
             + "To read another section instead, pass it to AddPresenceTracker. Details: {Details}"
     )]
     private static partial void SectionIgnored(ILogger logger, string details);
+
+    [LoggerMessage(
+        1120,
+        LogLevel.Warning,
+        "The presence tracker does not read the configuration section '{Section}', so it ignores {Keys}. "
+            + "Rename the section to 'Presence', or pass it to AddPresenceTracker."
+    )]
+    private static partial void SimilarSectionIgnored(ILogger logger, string section, string keys);
 }

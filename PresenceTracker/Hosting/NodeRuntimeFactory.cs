@@ -21,6 +21,7 @@ internal static class NodeRuntimeFactory
         var clock = ClockSetup.SystemClockOf(system);
         var self = new NodeId(AddressOf(system), NewIncarnation(system, settings, clock));
         var link = nodeSetup?.Link;
+        var hasFakeClock = system.Scheduler is TimeProviderScheduler scheduler && !scheduler.Follows(clock);
         var runtime = new NodeRuntime(settings, self, clock, new SchedulerClock(system), TrackerStoreSetup.StoreOf(system))
         {
             Ports = new PeerPorts(clock, HandshakeTrial.For(system)) { Resolver = PeerResolver.For(system.Settings.Config), Link = link },
@@ -28,10 +29,8 @@ internal static class NodeRuntimeFactory
             UnmarkedFields = UnmarkedFieldsOf(system),
 
             // A real stall must not extend the deadlines of a test's clock.
-            Load =
-                system.Scheduler is TimeProviderScheduler scheduler && !scheduler.Follows(clock)
-                    ? ProcessLoad.Unsampled(clock)
-                    : ProcessLoad.Shared,
+            Load = hasFakeClock ? ProcessLoad.Unsampled(clock) : ProcessLoad.Shared,
+            HasFakeClock = hasFakeClock,
             LeaseOptions = nodeSetup?.LeaseOptions ?? new(),
             RandomSeed = RandomUInt64(),
         };

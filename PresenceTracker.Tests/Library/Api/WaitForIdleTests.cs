@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 
 namespace PresenceTracker.Tests.Library.Api;
@@ -30,6 +31,27 @@ public sealed class WaitForIdleTests : WebServerTest
             await AssertAnnLeavesAfterAsync(TimeSpan.FromSeconds(3));
             Assert.Equal(lostAt, _tracker.LastSeen("ann"));
         }
+    }
+
+    [Fact]
+    public async Task Advancing_a_fake_clock_logs_no_warning()
+    {
+        using var log = new RecordingLoggerProvider(category: "");
+        using var loggers = new LoggerFactory([log]);
+        await using (var node = PresenceNode.StartInMemory(new PresenceTrackerOptions { TimeProvider = _time, LoggerFactory = loggers }))
+        {
+            await node.Tracker.Ready.InTime();
+            foreach (var seconds in (int[])[2, 8, 20, 3600])
+            {
+                await node.Tracker.WaitForIdleAsync().InTime();
+                _time.Advance(TimeSpan.FromSeconds(seconds));
+            }
+
+            await node.Tracker.WaitForIdleAsync().InTime();
+        }
+
+        Assert.NotEmpty(log.Entries);
+        Assert.Empty(log.Entries.Where(entry => entry.Level >= LogLevel.Warning).Select(entry => entry.Text));
     }
 
     [Fact]

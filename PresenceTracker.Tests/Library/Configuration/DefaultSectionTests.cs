@@ -85,6 +85,25 @@ public sealed class DefaultSectionTests : IAsyncLifetime
         Assert.DoesNotContain("secret of", Assert.Single(Warnings), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("PresenceTracker:Seeds:0", true)]
+    [InlineData("presence_tracker:Token", true)]
+    [InlineData("PresenceOptions:ClusterName", true)]
+    [InlineData("PresenceTracker:NodePort", false)] // The code sets it.
+    [InlineData("PresenceTracker:Url", false)]
+    [InlineData("PresenceApi:Token", false)]
+    public void Options_in_a_section_with_a_similar_name_cause_one_warning(string key, bool warns)
+    {
+        var configuration = new ConfigurationBuilder().AddInMemoryCollection([new(key, "secret:1")]).Build();
+        var host = Build("", services =>
+            services.AddPresenceTracker(node => node.NodePort = 0).AddSingleton<IConfiguration>(configuration)
+        );
+
+        Assert.Empty(TrackerOf(host).Settings.Seeds);
+        Assert.Equal(warns ? 1 : 0, Warnings.Count());
+        Assert.All(Warnings, warning => Assert.Matches($"^(?!.*secret).*'{key.Split(':')[0]}'.* to 'Presence'", warning));
+    }
+
     [Fact]
     public void Unknown_keys_beside_valid_options_cause_a_warning()
     {
