@@ -81,6 +81,9 @@ internal sealed class ClientJson
 
     public JsonElement WriteMeta(object? meta)
     {
+        if (MistakenValues.FaultOf(meta) is { } fault)
+            throw new HubException($"Invalid meta: {fault}.").WithCode(PresenceErrorCodes.InvalidMeta);
+
         var json = meta is null ? EmptyObject : Write(meta, _metaOptions);
 
         // A meta that was read from a list has the members that the server adds.
@@ -93,6 +96,8 @@ internal sealed class ClientJson
     {
         if (payload is null)
             return WireValues.ToJson(null);
+        if (MistakenValues.FaultOf(payload) is { } fault)
+            throw new HubException($"Invalid message payload: {fault}.").WithCode(PresenceErrorCodes.InvalidRequest);
 
         try
         {

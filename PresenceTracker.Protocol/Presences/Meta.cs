@@ -10,6 +10,9 @@ namespace PresenceTracker.Protocol.Presences;
 [JsonConverter(typeof(MetaJsonConverter))]
 public sealed class Meta
 {
+    /// <summary>The start of the error for valid JSON of another kind.</summary>
+    internal const string NotAnObject = "a meta must be a JSON object, not";
+
     // Deep enough for any sensible meta, shallow enough that a hostile one cannot exhaust the stack.
     private const int DepthMax = 32;
 
@@ -165,7 +168,7 @@ public sealed class Meta
             var root = document.RootElement;
             if (root.ValueKind != JsonValueKind.Object)
             {
-                return $"a meta must be a JSON object, not {root.ValueKind}";
+                return $"{NotAnObject} {root.ValueKind}";
             }
 
             return Array.Find(Reserved, name => root.TryGetProperty(name, out _)) is { } reserved

@@ -8,7 +8,7 @@ namespace PresenceTracker.Clients;
 internal abstract record ClientCall
 {
     /// <summary>The reason with which calls fail once the client is being disposed.</summary>
-    public const string DisposedReason = "the client was disposed";
+    public const string DisposedReason = TrackerStoppedException.ClientDisposedReason;
 
     private ClientCall() { }
 

@@ -1,6 +1,8 @@
+using System.Collections;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 
 namespace PresenceTracker;
@@ -78,7 +80,34 @@ public static class Metas
         string parameter,
         UnmarkedFields? unmarked = null,
         bool isForCall = false
-    ) => value as Meta ?? Parse(Serialize(value, options ?? ApplicationJson.Options, parameter, unmarked, isForCall), parameter);
+    )
+    {
+        if (value is Meta meta)
+            return meta;
+        if (MistakenValues.FaultOf(value) is { } mistake)
+            throw new InvalidMetaException(Excerpt.OfType(value), mistake, parameter) { PlainMessage = $"Invalid meta: {mistake}." };
+
+        var utf8 = Serialize(value, options ?? ApplicationJson.Options, parameter, unmarked, isForCall);
+        if (Meta.TryParse(utf8, out var fault) is { } parsed)
+            return parsed;
+
+        var (shown, advice) = (Excerpt.Of(utf8), InvalidMetaException.IsNotAnObject(fault!) ? AdviceFor(value) : null);
+        throw new InvalidMetaException(shown, fault!, parameter)
+        {
+            PlainMessage = advice is null ? null : $"Invalid meta {shown}: {fault}. {advice}.",
+        };
+    }
+
+    /// <returns>Null for parsed JSON, which comes from a client.</returns>
+    private static string? AdviceFor(object? value) =>
+        value switch
+        {
+            JsonElement or JsonNode => null,
+            TimeSpan => "To set the leave grace, pass it by name, as in leaveGrace: time",
+            string text when text.TrimStart().StartsWith('{') => "To use JSON text, call Metas.Parse(text)",
+            IEnumerable and not string => "Pass an object, such as new { items = list }",
+            _ => """Pass an object, such as new { status = "away" }""",
+        };
 
     // If the options omitted the authorizer's "isAdmin = false", a client's "isAdmin": true would stay in the meta.
     private static JsonSerializerOptions CopyWritingAllFields(JsonSerializerOptions options) =>
@@ -109,8 +138,7 @@ public static class Metas
         }
         catch (Exception unserializable) when (unserializable is JsonException or NotSupportedException or ArgumentException)
         {
-            var shown = Excerpt.Of($"a value of {value?.GetType() ?? typeof(TMeta)}");
-            throw new InvalidMetaException(shown, unserializable.Message, parameter);
+            throw new InvalidMetaException(Excerpt.OfType(value), unserializable.Message, parameter);
         }
     }
 }

@@ -55,7 +55,15 @@ public sealed class InvalidMetaException(string value, string fault, string opti
     /// <summary>The name of the method parameter that received the rejected value.</summary>
     public string Option { get; } = option;
 
+    public override string Message =>
+        PlainMessage ?? (IsNotAnObject(Fault) ? $$"""{{base.Message}} Pass an object, such as {"status":"away"}.""" : base.Message);
+
+    /// <summary>Replaces the rules for JSON if the mistake is in the caller's C#.</summary>
+    internal string? PlainMessage { get; init; }
+
     private protected override PresenceErrorCode DefaultCode => PresenceErrorCode.InvalidMeta;
+
+    internal static bool IsNotAnObject(string fault) => fault.StartsWith(Meta.NotAnObject, StringComparison.Ordinal);
 }
 
 /// <summary>Thrown when the payload of a message is not a single JSON value. The message was not sent.</summary>
@@ -70,6 +78,11 @@ public sealed class InvalidPayloadException(string value, string fault, string o
 
     /// <summary>The name of the method parameter that received the rejected value.</summary>
     public string Option { get; } = option;
+
+    public override string Message => PlainMessage ?? base.Message;
+
+    /// <inheritdoc cref="InvalidMetaException.PlainMessage"/>
+    internal string? PlainMessage { get; init; }
 
     private protected override PresenceErrorCode DefaultCode => PresenceErrorCode.InvalidPayload;
 }

@@ -4,10 +4,12 @@ namespace PresenceTracker.Errors;
 /// Thrown when this node's tracker has stopped. A call that was in progress when it stopped may still have taken effect. Other nodes
 /// remove this node's presences.
 /// </summary>
-public class TrackerStoppedException(string reason) : PresenceException($"the presence tracker has stopped: {reason}")
+public class TrackerStoppedException(string reason) : PresenceException(MessageOf(reason))
 {
     // Tracker.Stopped returns this reason, so programs may compare it. Do not reword it.
     internal const string RequestedReason = "it was asked to";
+
+    internal const string ClientDisposedReason = "the client was disposed";
 
     /// <summary>Why the tracker stopped.</summary>
     public string Reason { get; } = reason;
@@ -18,6 +20,15 @@ public class TrackerStoppedException(string reason) : PresenceException($"the pr
     private protected override PresenceErrorCode DefaultCode => PresenceErrorCode.Unavailable;
 
     internal OperationCanceledException ToCancellation() => new("The call was canceled because the node is stopping.", this);
+
+    // Released clients recognize the error by "the presence tracker has stopped".
+    private static string MessageOf(string reason) =>
+        reason switch
+        {
+            RequestedReason => "The node was disposed or is shutting down, so the presence tracker has stopped.",
+            ClientDisposedReason => "The PresenceClient was disposed, so the presence tracker has stopped.",
+            _ => $"the presence tracker has stopped: {reason}",
+        };
 }
 
 /// <summary>The tracker stopped because one of its cluster-wide settings differs from that of the cluster it tried to join.</summary>

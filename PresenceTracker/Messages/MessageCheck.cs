@@ -23,6 +23,14 @@ internal static class MessageCheck
     /// <exception cref="InvalidPayloadException">The value does not serialize to JSON.</exception>
     public static byte[] Serialize<TPayload>(TPayload payload, JsonSerializerOptions options, UnmarkedFields? unmarked = null)
     {
+        if (MistakenValues.FaultOf(payload) is { } mistake)
+        {
+            throw new InvalidPayloadException(Excerpt.OfType(payload), mistake, nameof(payload))
+            {
+                PlainMessage = $"Invalid message payload: {mistake}.",
+            };
+        }
+
         // Serialization runs the caller's getters and converters, which can throw any exception.
         try
         {
@@ -32,7 +40,7 @@ internal static class MessageCheck
         {
             // The serializer wraps the cause in an exception with a generic message.
             var error = unserializable.GetBaseException().Message;
-            throw new InvalidPayloadException(Excerpt.Of($"a value of {payload?.GetType() ?? typeof(TPayload)}"), error, nameof(payload));
+            throw new InvalidPayloadException(Excerpt.OfType(payload), error, nameof(payload));
         }
     }
 

@@ -153,7 +153,8 @@ public sealed class BadInputTests(SingleNode node)
         Assert.Equal(("[1]", "a meta must be a JSON object, not Array", "json"), (parsed.Value, parsed.Fault, parsed.Option));
         Assert.Equal(
             "Invalid meta [1]: a meta must be a JSON object, not Array. "
-                + "Expected a JSON object of at most 32 levels without duplicate members, phx_ref or phx_ref_prev (option: json).",
+                + "Expected a JSON object of at most 32 levels without duplicate members, phx_ref or phx_ref_prev (option: json). "
+                + """Pass an object, such as {"status":"away"}.""",
             parsed.Message
         );
         Assert.Equal("meta", Assert.Throws<InvalidMetaException>(() => Metas.Parse("[1]"u8)).Option);
