@@ -5,14 +5,17 @@ namespace PresenceTracker.Protocol.Presences;
 /// The topic before the changes; equal to <see cref="After"/> of the previous diff, except for the node of a lease that was handed over.
 /// </param>
 /// <param name="After">The topic after the changes.</param>
-/// <param name="Events">The changes, in order. Empty only if nothing visible changed.</param>
+/// <param name="Events">
+/// The changes, in order. Empty only if nothing visible changed. In a subscription of a tracker, a leave and the previous state of an
+/// update are the object from its snapshot or from an earlier event, even if the lease has moved to another node since.
+/// </param>
 public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray<PresenceEvent> Events)
 {
     public string Topic => After.Topic;
 
     /// <summary>
-    /// Presences that replaced others which look the same to readers, as after a restart of a shard. They cause no events, but code that
-    /// stores presences must store these instead.
+    /// Presences that replaced others which look the same to readers, as after a restart of a shard. They cause no events. Code that
+    /// keeps the presences of <see cref="After"/> must store these instead.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ImmutableArray<Presence> Exchanged { get; init; } = [];

@@ -8,6 +8,7 @@ namespace PresenceTracker.Handlers;
 internal sealed class HandlerCalls(IPresenceHandler handler, TimeProvider time, ILogger logger) : IEventReceiver
 {
     private readonly LogThrottle _traces = new(time);
+    private readonly ReportedPresences _reported = new();
     private long _deliveredCount;
 
     public long DeliveredCount => Volatile.Read(ref _deliveredCount);
@@ -29,12 +30,14 @@ internal sealed class HandlerCalls(IPresenceHandler handler, TimeProvider time, 
         }
     }
 
+    public void Observe(TopicDiff diff) => _reported.Observe(diff);
+
     public async Task<bool> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken)
     {
         foreach (var next in events)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            await HandleAsync(next, cancellationToken).ConfigureAwait(false);
+            await HandleAsync(next with { Change = _reported.Deliver(next.Change) }, cancellationToken).ConfigureAwait(false);
             Interlocked.Increment(ref _deliveredCount);
         }
 

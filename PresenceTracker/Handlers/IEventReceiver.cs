@@ -8,6 +8,9 @@ internal interface IEventReceiver
     /// <summary>The number of events delivered so far, including those of unfinished calls.</summary>
     long DeliveredCount { get; }
 
+    /// <summary>Receives each diff of the application's topics before its events can be sent, whichever node sends them.</summary>
+    void Observe(TopicDiff diff) { }
+
     /// <param name="isRetry">Whether the events replace ones whose delivery failed, so that one attempt is enough.</param>
     /// <returns>False if the events could not be delivered.</returns>
     Task<bool> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken);

@@ -112,10 +112,17 @@ internal sealed class PresenceHandlerService(
             var self = tracker.Self.Address;
             foreach (var joined in HandlerEvent.Joins(subscription.TakeSnapshot(), self))
                 await calls.HandleAsync(joined, _end.Token).ConfigureAwait(false);
+
+            var known = new KnownPresences(scope == PresenceHandlerScope.OwnNode ? self : null);
             await foreach (var diff in subscription.ReadAllAsync(_end.Token).ConfigureAwait(false))
             {
                 var events = diff.Topics.SelectMany(topic =>
-                    scope == PresenceHandlerScope.EveryNode ? HandlerEvent.Of(topic, diff.At) : HandlerEvent.OfNode(topic, diff.At, self)
+                    known.Apply(
+                        topic,
+                        scope == PresenceHandlerScope.EveryNode
+                            ? HandlerEvent.Of(topic, diff.At)
+                            : HandlerEvent.OfNode(topic, diff.At, self)
+                    )
                 );
                 foreach (var next in events)
                     await calls.HandleAsync(next, _end.Token).ConfigureAwait(false);

@@ -230,8 +230,13 @@ internal sealed class ReporterRun(
         {
             await foreach (var batch in subscription.ReadAllAsync(_reading.Token).ConfigureAwait(false))
             {
-                foreach (var diff in batch.Topics.Where(ShardSubscription.HasChanges))
+                foreach (var diff in batch.Topics)
                 {
+                    if (!HandlerEvent.IsInternal(diff.Topic))
+                        receiver.Observe(diff);
+                    if (diff is { Events: [], Moves: [] })
+                        continue;
+
                     if (diff.Topic == Tracker.HandlersTopic)
                         Handle(new ReportingInput.RegistryChanged(diff));
                     else if (!HandlerEvent.IsInternal(diff.Topic))

@@ -52,12 +52,18 @@ public sealed class EventSubscription : IAsyncDisposable
     /// <inheritdoc cref="Subscription{TState,TDiff}.Diffs" path="/remarks"/>
     /// <exception cref="TrackerStoppedException">The tracker stopped.</exception>
     /// <exception cref="ShardUnavailableException">A shard is permanently down after repeated crashes.</exception>
-    public IAsyncEnumerable<(PresenceEvent Change, KeyChange Key)> Events(CancellationToken cancellationToken = default) =>
-        _deadline.Apply(
-            ReadAsync((_, diff) => EventsOf(diff).Select(item => (item.Change, item.Key)), CancellationToken.None),
-            Fail,
-            cancellationToken
-        );
+    public IAsyncEnumerable<(PresenceEvent Change, KeyChange Key)> Events(CancellationToken cancellationToken = default)
+    {
+        // One for each shard, because the shards are read concurrently.
+        var known = _shards.ToDictionary(shard => shard, _ => new KnownPresences());
+        return _deadline.Apply(ReadAsync(ItemsOf, CancellationToken.None), Fail, cancellationToken);
+
+        IEnumerable<(PresenceEvent, KeyChange)> ItemsOf(ShardSubscription shard, ShardDiff diff) =>
+            from topic in diff.Topics
+            where IsWanted(topic.Topic)
+            from item in HandlerEvent.Of(known[shard].Apply(topic), diff.At)
+            select (item.Change, item.Key);
+    }
 
     /// <inheritdoc cref="Subscription.LimitQueue"/>
     public void LimitQueue(Func<TopicDiff, IDisposable?> reserve)

@@ -20,11 +20,17 @@ internal readonly record struct HandlerEvent(PresenceEvent Change, KeyChange Key
             .ToList();
         return moves
             .Select(move => WithoutKeyChange(PresenceEvent.Joined(move.To)))
-            .Concat(Of(diff, at))
+            .Concat(Of(diff, at).SelectMany(SplitByNode))
             .Concat(moves.Select(move => WithoutKeyChange(PresenceEvent.Left(move.From, LeaveReason.Replaced))))
             .Where(next => next.Change.Presence.Node.Address == address);
 
         HandlerEvent WithoutKeyChange(PresenceEvent change) => new(change with { At = at }, KeyChange.None);
+
+        // The diff after an overflow has a move and a later update as one event.
+        IEnumerable<HandlerEvent> SplitByNode(HandlerEvent next) =>
+            next.Change is { Previous: { } previous, Presence: var presence } && previous.Node.Address != presence.Node.Address
+                ? [WithoutKeyChange(PresenceEvent.Joined(presence)), WithoutKeyChange(PresenceEvent.Left(previous, LeaveReason.Replaced))]
+                : [next];
     }
 
     public static HandlerEvent Of(KeyEvent report) => Of(report, DateTimeOffset.FromUnixTimeMilliseconds(report.At));

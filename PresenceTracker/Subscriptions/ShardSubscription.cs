@@ -1,11 +1,9 @@
 namespace PresenceTracker.Subscriptions;
 
-/// <summary>A subscription to all topics of one shard. A diff can have no events, if leases have moved to another node.</summary>
+/// <summary>A subscription to all topics of one shard. A diff can have no events, if presences were exchanged for equal ones.</summary>
 internal sealed class ShardSubscription(int shard, SubscriptionSource source, IActorRef actor) : Subscription<ShardState, ShardDiff>(source)
 {
     public int Shard { get; } = shard;
-
-    public static bool HasChanges(TopicDiff diff) => !diff.Events.IsEmpty || !diff.Moves.IsEmpty;
 
     internal override void Request() => actor.Tell(new SubscribeCall(this), ActorRefs.NoSender);
 
@@ -37,4 +35,6 @@ internal sealed class ShardSubscription(int shard, SubscriptionSource source, IA
     }
 
     private protected override bool IsEmpty(ShardDiff diff) => !diff.Topics.Any(HasChanges);
+
+    private static bool HasChanges(TopicDiff diff) => !diff.Events.IsEmpty || !diff.Exchanged.IsEmpty;
 }

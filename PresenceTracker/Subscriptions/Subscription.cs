@@ -5,6 +5,7 @@ namespace PresenceTracker.Subscriptions;
 public sealed class Subscription : Subscription<TopicView, TopicDiff>
 {
     private readonly IActorRef _shard;
+    private KnownPresences? _known;
 
     internal Subscription(string topic, SubscriptionSource source, IActorRef shard)
         : base(source)
@@ -39,4 +40,8 @@ public sealed class Subscription : Subscription<TopicView, TopicDiff>
     private protected override TopicView After(TopicView before, TopicDiff diff) => diff.After;
 
     private protected override bool IsEmpty(TopicDiff diff) => diff.Events.IsEmpty;
+
+    // The feeds and views read every diff and follow the current objects, so they need no memory of earlier ones.
+    private protected override TopicDiff ForReader(TopicDiff diff) =>
+        IncludesEmptyDiffs || (_known is null && diff.Exchanged.IsEmpty) ? diff : (_known ??= new()).Apply(diff);
 }

@@ -95,7 +95,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
                     continue;
                 }
 
-                var diff = item.Diff ?? Between(_readerState!, item.State!);
+                var diff = ForReader(item.Diff ?? Between(_readerState!, item.State!));
                 _readerState = item.State ?? After(_readerState!, diff);
                 if (IncludesEmptyDiffs || !IsEmpty(diff))
                 {
@@ -200,6 +200,9 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
     private protected abstract TState After(TState before, TDiff diff);
 
     private protected abstract bool IsEmpty(TDiff diff);
+
+    /// <summary>Adapts each diff to what the reader has received before. It is called in order, also for empty diffs.</summary>
+    private protected virtual TDiff ForReader(TDiff diff) => diff;
 
     /// <summary>A diff or a snapshot. An item with neither is the overflow marker, which makes the reader request a new snapshot.</summary>
     private readonly record struct Item(TDiff? Diff, TState? State, IDisposable[]? Reservations = null)
