@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
@@ -44,7 +45,8 @@ public sealed class HubPresence
 
     /// <summary>Joins the topic with a meta that is serialized from an object.</summary>
     /// <inheritdoc cref="JoinAsync(HubCallerContext, string, string?, Meta?)"/>
-    public Task<string> JoinAsync<TMeta>(HubCallerContext connection, string topic, string? key, TMeta meta) =>
+    // [Optional] allows a call with "meta:" and no key. An overload without the key would take a key of another type for the meta.
+    public Task<string> JoinAsync<TMeta>(HubCallerContext connection, string topic, [Optional] string? key, TMeta meta) =>
         CallAsync(connection, (topic, key), () => Of(connection).JoinAsync(topic, key, _tracker.CreateMeta(meta), CallOrigin.Application));
 
     /// <summary>
@@ -62,7 +64,7 @@ public sealed class HubPresence
 
     /// <summary>Lists the key in the topic without sending anything to the client. The meta is serialized from an object.</summary>
     /// <inheritdoc cref="TrackAsync(HubCallerContext, string, string?, Meta?)"/>
-    public Task<string> TrackAsync<TMeta>(HubCallerContext connection, string topic, string? key, TMeta meta) =>
+    public Task<string> TrackAsync<TMeta>(HubCallerContext connection, string topic, [Optional] string? key, TMeta meta) =>
         CallAsync(connection, (topic, key), () =>
             OfAnyProtocol(connection).JoinAsync(topic, key, _tracker.CreateMeta(meta), CallOrigin.ServerTracking)
         );
@@ -175,7 +177,7 @@ public sealed class HubPresence
 
     /// <summary>Joins the topic without sending the client its presence list. The meta is serialized from an object.</summary>
     /// <inheritdoc cref="JoinWithoutListAsync(HubCallerContext, string, string?, Meta?)"/>
-    public Task<string> JoinWithoutListAsync<TMeta>(HubCallerContext connection, string topic, string? key, TMeta meta) =>
+    public Task<string> JoinWithoutListAsync<TMeta>(HubCallerContext connection, string topic, [Optional] string? key, TMeta meta) =>
         CallAsync(connection, (topic, key), () =>
             OfAnyProtocol(connection).JoinAsync(topic, key, _tracker.CreateMeta(meta), CallOrigin.Application, FeedKind.None)
         );
