@@ -28,6 +28,9 @@ internal abstract class DiffSubscriber : FeedSubscriber
     /// <summary>Whether batches are skipped until <see cref="CatchUp"/> is called.</summary>
     protected bool IsBehind { get; private set; }
 
+    /// <summary>The keys that the snapshot and the batches omit. Only <see cref="CatchUp"/> changes them.</summary>
+    protected HiddenKeys Hidden => _hidden;
+
     // Null before the snapshot.
     private TopicView? Seen => _seen ?? (_seenVersion is { } version ? Feed.ViewAt(version) : null);
 

@@ -3,15 +3,22 @@ using System.Collections.Immutable;
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
-/// The changes of a topic in one batching window, for the subscribers that have seen it up to <see cref="SinceVersion"/>. Each of the three
-/// forms (merged, separate, keys) is computed for the first subscriber that asks, and shared by the others. Thread-safe.
+/// The changes of a topic in one batching window, for the subscribers that have seen it up to <see cref="SinceVersion"/>. Each form
+/// (merged, separate, keys, a room's members) is computed for the first subscriber that asks, and shared by the others. Thread-safe.
 /// </summary>
 internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<TopicDiff> diffs)
 {
     // Created by LazyInitializer, and held while a form is computed.
     private object? _gate;
 
+    private object? _members;
+
     public ulong SinceVersion => sinceVersion;
+
+    /// <summary>The topic before the changes, including hidden keys. So does <see cref="After"/>.</summary>
+    public TopicView Before => diffs[0].Before;
+
+    public TopicView After => batch.After;
 
     /// <summary>Whether these changes were filtered for one subscriber, and so are not shared.</summary>
     public bool IsUnshared { get; private init; }
@@ -27,6 +34,13 @@ internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<Topi
 
     /// <summary>The keys that entered or left the topic, in order.</summary>
     public KeyTransition[] Keys => field ?? LazyInitializer.EnsureInitialized(ref field, ref _gate, FindKeys);
+
+    /// <summary>The keys that have any event.</summary>
+    public string[] ChangedKeys => field ??= [.. Events.Select(change => change.Presence.Key).Distinct(StringComparer.Ordinal)];
+
+    /// <summary>The changes of a room's members. A topic is a room of one hub at most, so all callers pass the same type.</summary>
+    public T AsMembers<T>(Func<FeedChanges, T> create)
+        where T : class => (T)(_members ?? Interlocked.CompareExchange(ref _members, create(this), null) ?? _members);
 
     /// <summary>Removes the events of the keys that must appear offline to one subscriber.</summary>
     /// <returns>This object, with its shared encodings, if no hidden key has changed.</returns>

@@ -221,8 +221,9 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
             Registry.Rejections.Ended(this, reason, spec);
 
         // IsServerTracked: server code added the presence, so after a transient failure only a reconnect restores it. The client does not
-        // know of such a subscription unless it reads the topic, and so gets no notice otherwise.
-        if (spec.IsServerTracked && !keepsPresence && reason.Code is PresenceErrorCode.Unavailable or PresenceErrorCode.InternalError)
+        // know of such a subscription unless it reads the topic, and so gets no notice otherwise. It never knows of a room's.
+        var isAddedByServer = spec.IsServerTracked || spec.Room is not null;
+        if (isAddedByServer && !keepsPresence && reason.Code is PresenceErrorCode.Unavailable or PresenceErrorCode.InternalError)
             Close(reason);
         else if (spec.ReportEnded is { } report)
             await report(reason).ConfigureAwait(false);
@@ -230,7 +231,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
             Close(SessionRegistry.Kicked(kick.Reason ?? ""));
         else if (
             CloseReason is null
-            && (!spec.IsServerTracked || spec.Reads)
+            && (!isAddedByServer || spec is { Reads: true, Room: null })
             && !await Client.ReportEndedAsync(spec, reason).ConfigureAwait(false)
         )
             Close(reason);

@@ -102,26 +102,31 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
 
     public Task LeaveAsync(string topic, CallOrigin origin = CallOrigin.Client) => CallAsync(topic, new LeaveCall { Origin = origin });
 
-    public async Task<PresencePayload> ListAsync(string topic)
+    public Task<PresencePayload> ListAsync(string topic) => ReadAsync(topic, async view =>
+        {
+            var fields = await feeds.Enricher.FetchAsync(topic, view.Keys).ConfigureAwait(false);
+            var extras = Client.WantsJoinTimes ? MetaExtras.Since : MetaExtras.None;
+            return await Client
+                .CreateResultAsync(topic, PhoenixJson.EstimateBytes(view), () => PresencePayload.State(view, fields, extras))
+                .ConfigureAwait(false);
+        });
+
+    /// <summary>Reads the topic once, if the client may list it.</summary>
+    /// <param name="read">Receives the topic without the client's hidden keys. It can run more than once.</param>
+    public async Task<T> ReadAsync<T>(string topic, Func<TopicView, Task<T>> read)
     {
         Session.Limits.TakeCall();
-        return (PresencePayload)
-            (await CallAsync(topic, new RequestCall(topic, AuthorizeAsync, Reads: true, ReadAsync)).ConfigureAwait(false))!;
+        return (T)(await CallAsync(topic, new RequestCall(topic, AuthorizeAsync, Reads: true, ReadVisibleAsync)).ConfigureAwait(false))!;
 
         async Task<object?> AuthorizeAsync(Grant? _, CancellationToken token) =>
             await Session.Policy.CheckListAsync(Session.Requester, topic, token).ConfigureAwait(false) is { } refusal
                 ? throw refusal.ToException()
                 : null;
 
-        async Task<object?> ReadAsync(CancellationToken token)
+        async Task<object?> ReadVisibleAsync(CancellationToken token)
         {
             await Tracker.Ready.WaitAsync(token).ConfigureAwait(false);
-            var view = Session.HiddenKeys.Current.Filter(Tracker.List(topic));
-            var fields = await feeds.Enricher.FetchAsync(topic, view.Keys).ConfigureAwait(false);
-            var extras = Client.WantsJoinTimes ? MetaExtras.Since : MetaExtras.None;
-            return await Client
-                .CreateResultAsync(topic, PhoenixJson.EstimateBytes(view), () => PresencePayload.State(view, fields, extras))
-                .ConfigureAwait(false);
+            return await read(Session.HiddenKeys.Current.Filter(Tracker.List(topic))).ConfigureAwait(false);
         }
     }
 

@@ -93,17 +93,17 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     public async ValueTask<string?> WriteAsync(ClientSession session, Attempt attempt)
     {
         if (attempt.Change.Write == PresenceWrite.Track)
-            return await TrackAsync(session, RequestOf(session, attempt)).ConfigureAwait(false);
+            return await TrackAsync(session, RequestOf(session, attempt) with { Meta = MetaToWrite(attempt) }).ConfigureAwait(false);
 
         // The visibility changes first, so that a user who turns invisible shows no new meta.
         var (spec, answer, @ref) = (attempt.Change.Next!, attempt.Answer, attempt.Before!.Ref);
         if (attempt.ChangesVisibility)
             @ref = (await tracker.SetInvisibleAsync(spec.Topic!, spec.Key!, spec.Owner!, answer.IsInvisible).ConfigureAwait(false)).Ref
                 ?? @ref;
-        if (attempt.Call is null && !attempt.ChangesMeta)
+        if (attempt.Call is null && !attempt.ChangesMeta && spec.Room is null)
             return @ref;
 
-        var updated = await tracker.UpdateAsync(spec.Topic!, spec.Key!, spec.Owner!, answer.Meta).ConfigureAwait(false);
+        var updated = await tracker.UpdateAsync(spec.Topic!, spec.Key!, spec.Owner!, MetaToWrite(attempt)).ConfigureAwait(false);
         return updated.Status == TrackStatus.NotTracked && attempt.Call is not null
             ? throw TopicCall.NotJoined(spec.Topic!)
             : updated.Ref ?? @ref;
@@ -144,9 +144,11 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     private static TrackRequest RequestOf(ClientSession session, Attempt attempt)
     {
         var spec = attempt.Change.Next!;
-        var leaveGrace = (session.Client as IPresenceClient)?.LeaveGraceOf(spec.Topic!, spec.Key!);
+        var leaveGrace = spec.Room?.LeaveGraceOf(spec) ?? (session.Client as IPresenceClient)?.LeaveGraceOf(spec.Topic!, spec.Key!);
         return new(spec.Topic!, spec.Key!, spec.Owner!, attempt.Answer.Meta, leaveGrace) { IsInvisible = attempt.Answer.IsInvisible };
     }
+
+    private static Meta MetaToWrite(Attempt attempt) => attempt.Change.Next!.Room?.OnWriting(attempt) ?? attempt.Answer.Meta;
 
     private static SemaphoreSlim[] NewLocks() => [.. Enumerable.Range(0, 64).Select(_ => new SemaphoreSlim(1, 1))];
 

@@ -153,6 +153,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
         {
             var meta = await session.Policy.CheckMetaAsync(caller, spec.Topic!, spec.Key!, spec.Meta, token).ConfigureAwait(false);
             session.Tracker.Settings.CheckMeta(meta);
+            spec.Room?.CheckMeta(meta);
             return meta;
         }
         catch (Exception failure) when (failure is not PresenceException && attempt.Call?.ReplyTo is null && !token.IsCancellationRequested)

@@ -28,17 +28,17 @@ internal sealed class DirectUpgrade(IHttpUpgradeFeature upgrade, TcpSocket? conn
     public static TBuilder EnableFor<TBuilder>(TBuilder endpoints)
         where TBuilder : IEndpointConventionBuilder
     {
-        endpoints.Add(endpoint =>
-        {
-            var next = endpoint.RequestDelegate!;
-            endpoint.RequestDelegate = context =>
-            {
-                ReplaceUpgradeFeature(context);
-                return next(context);
-            };
-        });
+        endpoints.Add(endpoint => endpoint.RequestDelegate = Wrap(endpoint.RequestDelegate!));
         return endpoints;
     }
+
+    /// <param name="next">Must include the WebSocket middleware.</param>
+    public static RequestDelegate Wrap(RequestDelegate next) =>
+        context =>
+        {
+            ReplaceUpgradeFeature(context);
+            return next(context);
+        };
 
     public async Task<Stream> UpgradeAsync() => _stream = new DirectStream(await upgrade.UpgradeAsync().ConfigureAwait(false), connection);
 

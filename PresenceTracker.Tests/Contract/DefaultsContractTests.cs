@@ -13,10 +13,11 @@ public sealed class DefaultsContractTests
         var lines =
             from options in PublicTypes
                 .All.Where(type => type.Name.EndsWith("Options", StringComparison.Ordinal))
+                .Append(typeof(HubRoomOptions<object>))
                 .Select(type => Activator.CreateInstance(type)!)
                 .Append(PresenceSettings.From(Config.Empty))
             from property in options.GetType().GetProperties(BindingFlags.Public | BindingFlags.Instance)
-            select $"{options.GetType().Name}.{property.Name} = {Format(property.GetValue(options))}\n";
+            select $"{PublicTypes.NameOf(options.GetType())}.{property.Name} = {Format(property.GetValue(options))}\n";
 
         Approved.Verify("defaults", string.Concat(lines.Order(StringComparer.Ordinal)));
     }

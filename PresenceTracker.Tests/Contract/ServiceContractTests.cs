@@ -20,7 +20,7 @@ public sealed class ServiceContractTests
     {
         var lines =
             from method in ExtensionMethods("Add")
-            let generic = method.IsGenericMethod ? $"<{method.GetGenericArguments()[0].Name}>" : ""
+            let generic = method.IsGenericMethod ? $"<{string.Join(", ", method.GetGenericArguments().Select(NameOf))}>" : ""
             let parameters = string.Join(", ", method.GetParameters().Select(parameter => NameOf(parameter.ParameterType)))
             from service in ServicesOf(method).DefaultIfEmpty("none")
             select $"{method.Name}{generic}({parameters}): {service}\n";
@@ -81,7 +81,7 @@ public sealed class ServiceContractTests
     private static HashSet<ServiceDescriptor> ChangesOf(MethodInfo method)
     {
         if (method.IsGenericMethod)
-            method = method.MakeGenericMethod(method.GetGenericArguments()[0].GetGenericParameterConstraints()[0]);
+            method = method.MakeGenericMethod([.. method.GetGenericArguments().Select(TypeArgumentFor)]);
         var services = WebApplication.CreateBuilder(["--hostBuilder:reloadConfigOnChange=false"]).Services;
         var arguments = method.GetParameters().Select(parameter => ArgumentFor(parameter, services)).ToArray();
         var changes = services.ToHashSet();
@@ -91,6 +91,8 @@ public sealed class ServiceContractTests
         changes.SymmetricExceptWith(services);
         return changes;
     }
+
+    private static Type TypeArgumentFor(Type parameter) => parameter.GetGenericParameterConstraints().FirstOrDefault(typeof(object));
 
     private static Type? ImplementationOf(ServiceDescriptor service)
     {

@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Hubs.Clients;
+using PresenceTracker.SignalR.Hubs.Rooms;
 
 namespace PresenceTracker.SignalR.Hubs.Admission;
 
@@ -31,7 +32,11 @@ internal class GatedConnectionHandler<THub>(
 {
     private readonly HubAdmission _admission = services
         .GetRequiredService<HubAdmission>()
-        .Add(typeof(THub), needsBans: ServesPresence(services), needsMemory: ServesPresence(services) || UsesHubPresence());
+        .Add(
+            typeof(THub),
+            needsBans: ServesPresence(services),
+            needsMemory: ServesPresence(services) || UsesHubPresence() || RoomHub.HasRooms(services, typeof(THub))
+        );
     private TimeProvider? _time;
 
     public override async Task OnConnectedAsync(ConnectionContext connection)

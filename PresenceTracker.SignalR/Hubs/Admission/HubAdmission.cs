@@ -12,6 +12,7 @@ using Microsoft.Extensions.Primitives;
 using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs.Calls;
 using PresenceTracker.SignalR.Hubs.Clients;
+using PresenceTracker.SignalR.Hubs.Rooms;
 using PresenceTracker.SignalR.Socket;
 
 namespace PresenceTracker.SignalR.Hubs.Admission;
@@ -125,11 +126,16 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
         if (UsesAzure)
             return new(WithGuards(endpoint, next), endpoint.RoutePattern, endpoint.Order, metadata, endpoint.DisplayName);
 
-        var needs = _hubs[metadata.GetRequiredMetadata<HubMetadata>().HubType];
+        var hub = metadata.GetRequiredMetadata<HubMetadata>().HubType;
+        var needs = _hubs[hub];
         var isNegotiate = AzureSignalRGuards.IsNegotiate(endpoint);
         var usesPresence = needs.Memory;
         if (usesPresence && !isNegotiate && !metadata.Contains(PresenceWebSocketFeature.Metadata))
+        {
             next = PresenceWebSocketFeature.Wrap(next, services, LiftDelayOf(endpoint));
+            if (RoomHub.HasRooms(services, hub))
+                next = DirectUpgrade.Wrap(next);
+        }
 
         // The guards also run first, so that a request that they reject takes no place in the queue.
         var admit = WithGuards(endpoint, AdmitAsync);

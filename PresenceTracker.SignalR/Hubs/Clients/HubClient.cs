@@ -46,6 +46,8 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 
     public ConnectionPresences Presences { get; }
 
+    public required Type HubType { get; init; }
+
     public ClientKind Kind => ClientKind.Hub;
 
     public HubIdentity Identity { get; }

@@ -23,7 +23,10 @@ internal sealed class HubConnections(SessionRegistry sessions, TopicFeeds feeds,
 
     public void Add(HubConnectionContext connection, Type hubType)
     {
-        var client = new HubClient(connection, HubCredentials.Of(connection.GetHttpContext(), api.Value), sessions, feeds, policy);
+        var client = new HubClient(connection, HubCredentials.Of(connection.GetHttpContext(), api.Value), sessions, feeds, policy)
+        {
+            HubType = hubType,
+        };
         var presences = client.Presences;
         _connections[connection.ConnectionId] = (client, NameIfUnsupported(connection.Protocol));
 

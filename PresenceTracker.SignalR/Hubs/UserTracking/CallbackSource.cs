@@ -5,8 +5,8 @@ using PresenceTracker.SignalR.Hubs.Clients;
 namespace PresenceTracker.SignalR.Hubs.UserTracking;
 
 /// <summary>
-/// Sends what the callbacks of <see cref="UserTrackingOptions"/> produce through the connection's outbox (its send queue). The small
-/// messages of a batch are buffered, so that they leave in one socket write. They remain separate hub messages. Thread-safe.
+/// Sends what the callbacks of a <see cref="CallbackSubscriber{TBatch}"/> produce through the connection's outbox (its send queue). The
+/// small messages of a batch are buffered, so that they leave in one socket write. They remain separate hub messages. Thread-safe.
 /// </summary>
 internal sealed class CallbackSource(HubConnectionContext connection, Outbox outbox, string topic)
     : OutboxSource(Overflow.Collapse, outbox.Budget.Presence)

@@ -8,8 +8,8 @@ using PresenceTracker.SignalR.Hubs.UserTracking;
 namespace PresenceTracker;
 
 /// <summary>
-/// The client that a callback of <see cref="UserTrackingOptions"/> runs for. Messages go straight to its connection, never through a
-/// backplane. They are dropped once the connection is closed or has lost access to the topic.
+/// The client that a callback of <see cref="UserTrackingOptions"/> or <see cref="HubRoomOptions{TMeta}"/> runs for. Messages go straight to
+/// its connection, never through a backplane. They are dropped once the connection is closed, has left the room or has lost access.
 /// </summary>
 public sealed class HubRecipient : IClientProxy
 {

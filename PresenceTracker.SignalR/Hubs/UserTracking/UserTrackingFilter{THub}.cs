@@ -159,7 +159,7 @@ internal sealed class UserTrackingFilter<THub>(
         await (events?.Started.WaitAsync(client.Aborted) ?? Task.CompletedTask).ConfigureAwait(false);
         return events;
 
-        UserEventSubscriber Subscribe(TopicFeed feed) => new(feed, client, services, _options, _log, tracker.Settings.SubscriberQueue);
+        UserEventSubscriber Subscribe(TopicFeed feed) => new(feed, client, services, _options, _log);
     }
 
     private sealed record Attempt(Outcome Outcome, UserEventSubscriber? Events = null);

@@ -49,8 +49,9 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
 
             // If the update is shed, or the authorizer was asked too often, defer it unchecked. But after a rejected meta, check it at
             // once, so that the client gets the error in its reply. Too many such checks count against the connection's rate limit.
-            if (!Updates.WasRejected && (Updates.IsShed || !Updates.TryTakeCheck(core.Now)))
-                return Defer(new(change.Next!.Meta));
+            // A room's updates are always checked, because the hub reads its member's meta back, and must be able to trust it.
+            if (change.Next!.Room is null && !Updates.WasRejected && (Updates.IsShed || !Updates.TryTakeCheck(core.Now)))
+                return Defer(new(change.Next.Meta));
             if (Updates.WasRejected && !Updates.TryTakeCheck(core.Now))
                 change = change with { Checks = change.Checks | Checks.Rate };
         }
@@ -105,7 +106,7 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
         if (IsClientUpdate(attempt.Call, change))
         {
             Updates!.WasRejected = false;
-            if (Updates.MustDefer(core.Now))
+            if (Updates.MustDefer(core.Now) || (Updates.IsShed && change.Next!.Room is not null))
                 return Defer(new(change.Next!.Meta, attempt.Answer, attempt.Epoch));
         }
 

@@ -42,6 +42,9 @@ internal sealed record SubscriptionSpec(string? Topic)
     /// <summary>Notifies the client that it has lost access; null to send the endpoint's usual notice about the topic.</summary>
     public Func<Refusal, Task>? ReportEnded { get; init; }
 
+    /// <summary>Set if the application's hub has entered a room for the client, which knows nothing of this subscription.</summary>
+    public IRoomRules? Room { get; init; }
+
     public bool Reads => List is not null || Messages is not null;
 
     /// <summary>What the authorizer must allow for the subscription to continue. Asked again whenever access may have changed.</summary>

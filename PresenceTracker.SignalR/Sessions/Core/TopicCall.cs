@@ -36,7 +36,7 @@ internal abstract record TopicCall : SessionCall
             SessionLimits.CheckCount("topics of a connection", SumOfOthers(slot, measure) + 1, max, nameof(PresenceHubOptions.TopicsMax));
     }
 
-    protected bool IsReadOnly(SubscriptionSpec spec) => spec.IsServerTracked && Origin == CallOrigin.Client;
+    protected bool IsReadOnly(SubscriptionSpec spec) => (spec.IsServerTracked || spec.Room is not null) && Origin == CallOrigin.Client;
 }
 
 internal enum CallOrigin
@@ -67,6 +67,12 @@ internal sealed record JoinCall(string Topic, string? Key, Meta Meta, FeedKind? 
     {
         var (topic, key, meta, feed) = this;
         var before = slot.Grant?.Spec ?? new SubscriptionSpec(topic);
+        if (before.Room is not null)
+            throw new PresenceRefusedException(
+                $"This connection has entered {topic} as a room. Leave it first.",
+                PresenceErrorCode.AlreadyJoined
+            );
+
         CheckKey(before);
         CheckTopicCount(slot, static spec => spec?.JoinedWith is null ? 0 : 1);
 
@@ -155,7 +161,7 @@ internal sealed record LeaveCall : TopicCall
 {
     public override Change Plan(Slot slot) =>
         JoinedSpec(slot) is var spec && !IsReadOnly(spec) ? new(Next: null)
-        : spec.Reads ? new(spec.WithoutFeeds())
+        : spec is { Reads: true, Room: null } ? new(spec.WithoutFeeds())
         : throw TrackedByServer(slot);
 }
 

@@ -1,0 +1,67 @@
+namespace PresenceTracker.SignalR.Hubs.Rooms;
+
+/// <summary>
+/// Reads the members of one room from the versions of its topic. It keeps the last list that it built, so that the next one deserializes
+/// only the metas that differ. Thread-safe.
+/// </summary>
+internal sealed class MemberList<TMeta>(string name, string topicName, bool isPerConnection)
+{
+    private readonly Lock _listGate = new();
+    private readonly Lock _clockGate = new();
+    private TopicView _listed = TopicView.Empty(topicName);
+    private (MemberEntry Entry, RoomMember<TMeta> Member)[] _sorted = [];
+    private RoomMember<TMeta>[] _members = [];
+    private TopicView _scanned = TopicView.Empty(topicName);
+    private long _latestJoin;
+
+    public string Name => name;
+
+    public string Topic => topicName;
+
+    public bool IsPerConnection => isPerConnection;
+
+    /// <returns>An array, because MessagePack cannot serialize every kind of list.</returns>
+    public static IReadOnlyList<RoomMember<TMeta>> Without(IReadOnlyList<RoomMember<TMeta>> members, HiddenKeys hidden) =>
+        hidden.IsEmpty ? members : members.Where(member => !hidden.Contains(member.Key)).ToArray();
+
+    public MemberEntry[] EntriesOf(TopicView topic, string key) => MemberEntry.AllOf(topic.GetByKey(key), isPerConnection);
+
+    public MemberEntry? Find(TopicView topic, string key, string id) => Array.Find(EntriesOf(topic, key), entry => entry.Id == id);
+
+    /// <returns>Null if the meta has another type. Other code can track anything in the room's topic.</returns>
+    public RoomMember<TMeta>? Read(MemberEntry entry) =>
+        entry.Meta.TryAs<TMeta>(out var meta) ? new(name, entry.Id, entry.Key, meta) : null;
+
+    public RoomMember<TMeta>[] MembersOf(TopicView topic)
+    {
+        lock (_listGate)
+        {
+            if (topic == _listed)
+                return _members;
+
+            var keys = topic.KeysChangedSince(_listed).ToHashSet(StringComparer.Ordinal);
+            var added =
+                from key in keys
+                from entry in EntriesOf(topic, key)
+                let member = Read(entry)
+                where member is not null
+                select (entry, member);
+            _sorted = [.. _sorted.Where(pair => !keys.Contains(pair.Entry.Key)), .. added];
+            Array.Sort(_sorted, static (one, other) => MemberEntry.CompareOrder(one.Entry, other.Entry));
+            _listed = topic;
+            return _members = Array.ConvertAll(_sorted, pair => pair.Member);
+        }
+    }
+
+    /// <summary>Returns a time after that of every listed member, even if this node's clock is behind theirs.</summary>
+    public long NextJoinTime(TopicView topic, DateTimeOffset now)
+    {
+        lock (_clockGate)
+        {
+            foreach (var entry in topic.KeysChangedSince(_scanned).SelectMany(key => EntriesOf(topic, key)))
+                _latestJoin = Math.Max(_latestJoin, entry.JoinedAt);
+            _scanned = topic;
+            return _latestJoin = Math.Max(_latestJoin + 1, now.ToUnixTimeMilliseconds());
+        }
+    }
+}

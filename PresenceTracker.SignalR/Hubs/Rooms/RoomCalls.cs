@@ -1,0 +1,49 @@
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Hubs.Rooms;
+
+/// <summary>A join whose list feed is the membership, so that the presence, the callbacks and the group always end together.</summary>
+internal sealed record EnterRoomCall(IRoomRules Rules, string Key, Meta Meta, FeedSource Membership) : TopicCall
+{
+    public override Change Plan(Slot slot)
+    {
+        var before = slot.Grant?.Spec ?? new SubscriptionSpec(slot.Id.Name);
+        if (before is { JoinedWith: not null, Room: null })
+        {
+            throw new PresenceRefusedException(
+                $"This connection has joined or watches {slot.Id.Name}. Leave the topic before you enter it as a room.",
+                PresenceErrorCode.AlreadyJoined
+            );
+        }
+
+        CheckTopicCount(slot, static spec => spec?.JoinedWith is null ? 0 : 1);
+        var next = before with
+        {
+            Room = Rules,
+            Key = Key,
+            Owner = slot.Core.Owner,
+            Meta = Meta,
+            List = Membership,
+            JoinedWith = FeedKind.None,
+            HasClientJoined = true,
+            IsUntracked = false,
+        };
+        return new(next, Checks.Rate | next.Rights | Checks.Meta, PresenceWrite.Track);
+    }
+}
+
+internal sealed record UpdateRoomCall(string Room, Meta Meta) : TopicCall
+{
+    public override Change Plan(Slot slot) =>
+        slot.Grant?.Spec is { Room: not null } spec
+            ? new(spec with { Meta = Meta }, Checks.Meta, PresenceWrite.Update)
+            : throw new PresenceRefusedException(
+                $"This connection is not in the room '{Room}'. Enter it first.",
+                PresenceErrorCode.NotJoined
+            );
+}
+
+internal sealed record LeaveRoomCall : TopicCall
+{
+    public override Change Plan(Slot slot) => new(slot.Grant?.Spec is { Room: null } other ? other : null);
+}
