@@ -20,8 +20,8 @@ internal sealed record HubComparison(ScenarioLine Cpu, ScenarioLine Median, Scen
         return Of(workload.Name, await MeasureAsync(systems, intervals));
     }
 
-    /// <param name="results">Ours, and then that of Redis if it ran.</param>
-    public static HubComparison Of(string load, LoadResult[] results)
+    /// <param name="results">Ours, and then that of the peer if it ran.</param>
+    public static HubComparison Of(string load, LoadResult[] results, string peer = "Redis")
     {
         return new(
             Line("CPU time per delivered change", " µs", result => result.MicrosecondsPerDelivery),
@@ -30,6 +30,6 @@ internal sealed record HubComparison(ScenarioLine Cpu, ScenarioLine Median, Scen
         );
 
         ScenarioLine Line(string measure, string unit, Func<LoadResult, double> value) =>
-            new($"{load}, {measure}", unit, value(results[0]), [.. results[1..].Select(redis => new PeerValue("Redis", value(redis)))], []);
+            new($"{load}, {measure}", unit, value(results[0]), [.. results[1..].Select(other => new PeerValue(peer, value(other)))], []);
     }
 }

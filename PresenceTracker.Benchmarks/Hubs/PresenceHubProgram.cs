@@ -23,7 +23,10 @@ internal static class PresenceHubProgram
     /// <summary>Selects the tracker, and adds <see cref="ViewServerSetup"/>.</summary>
     public const string OursWithViews = "presence-views";
 
-    /// <param name="kind">One of the two constants above, <see cref="HubProgram.Ours"/> or <see cref="HubProgram.Redis"/>.</param>
+    /// <summary>Selects the tracker, and serves <see cref="RoomsHub"/> in place of the built-in hub.</summary>
+    public const string OursWithRooms = "presence-rooms";
+
+    /// <param name="kind">One of the three constants above, <see cref="HubProgram.Ours"/> or <see cref="HubProgram.Redis"/>.</param>
     /// <param name="endpoint">The node to join, or the port of Redis.</param>
     public static async Task RunAsync(string kind, string? endpoint)
     {
@@ -44,6 +47,8 @@ internal static class PresenceHubProgram
         if (kind == OursWithViews)
             ViewServerSetup.AddServices(builder.Services);
         var signalR = builder.Services.AddSignalR().AddPresence();
+        if (kind == OursWithRooms)
+            RoomsHub.AddTo(signalR);
         if (kind == OursWithOnlineList)
         {
             signalR.AddPresenceBackplane();
@@ -56,7 +61,10 @@ internal static class PresenceHubProgram
         }
 
         await using var app = builder.Build();
-        app.MapPresenceHub(RoomsPath);
+        if (kind == OursWithRooms)
+            app.MapHub<RoomsHub>(RoomsPath);
+        else
+            app.MapPresenceHub(RoomsPath);
         MapPages(app);
         if (kind == OursWithViews)
             ViewServerSetup.Map(app);

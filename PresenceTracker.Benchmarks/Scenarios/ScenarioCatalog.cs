@@ -59,6 +59,7 @@ internal static class ScenarioCatalog
             new LostServerScenario(),
             new SubscriptionsScenario(),
             new HubScenario(withPeers),
+            new RoomsScenario(),
             new CursorsScenario(withPeers, isBrief),
             new OrdinaryLoadScenario(withPeers),
             new MassLoginScenario(),
