@@ -44,6 +44,19 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
     }
 
     [BrowserAndNpmFact]
+    public async Task A_meta_that_is_a_promise_logs_an_error_and_keeps_the_page()
+    {
+        var page = await OpenAsync(_app, new { shown = "Room" });
+
+        await page.RunAndWaitForConsoleMessageAsync(
+            () => ShowAsync(page, new { shown = "UnawaitedMeta" }),
+            new() { Predicate = message => message.Text.Contains("The meta is a promise. Add await", StringComparison.Ordinal) }
+        );
+
+        await HasTextAsync(page, "users", "ann");
+    }
+
+    [BrowserAndNpmFact]
     public async Task A_friend_sees_no_change_when_the_user_switches_rooms()
     {
         var page = await OpenAsync(_app, new { shown = "Room", topic = "room:0" });

@@ -54,7 +54,10 @@ function bundleElementsForPages() {
     import { HubConnectionBuilder, HttpTransportType, LogLevel } from "@microsoft/signalr";
     export const loadSignalR = async () => ({ HubConnectionBuilder, HttpTransportType, LogLevel });`;
   const setup = bundler => bundler.onLoad({ filter: /load-signalr\.ts$/ }, () => ({ contents }));
-  const options = { packages: "bundle", minify: true, define: { require: "undefined" }, plugins: [{ name: "bundled-signalr", setup }] };
+
+  // SignalR uses XMLHttpRequest only without fetch, which every browser with modules has.
+  const define = { require: "undefined", XMLHttpRequest: "undefined" };
+  const options = { packages: "bundle", minify: true, define, plugins: [{ name: "bundled-signalr", setup }] };
   return bundle({ ...options, entryPoints: ["src/elements/script-tag.ts"], banner: { js: notice } });
 }
 

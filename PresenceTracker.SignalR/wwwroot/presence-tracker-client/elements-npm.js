@@ -1483,6 +1483,9 @@ var Tooltip = class {
   }
 };
 
+// src/elements/topic-element.ts
+import { notAwaited } from "./index.js";
+
 // src/elements/presence-element.ts
 import { coalesce as coalesce4 } from "./index.js";
 
@@ -1674,6 +1677,10 @@ var TopicElement = class extends PresenceElement {
     return this.getAttribute("meta");
   }
   set meta(value) {
+    const mistake = notAwaited(value, "meta");
+    if (mistake) {
+      page.log.errorOnce(mistake);
+    }
     this.reflect("meta", value && (typeof value === "string" ? value : JSON.stringify(value)));
   }
   /** With `join`, the seconds without input after which the user is away, from 1 to 86,400. Default: never. */

@@ -16,6 +16,7 @@ import {
   useSyncExternalStore
 } from "react";
 import { ConnectionLostError as ConnectionLostError2 } from "./index.js";
+import { notAwaited } from "./index.js";
 import { logUnknown } from "./index.js";
 import { callTokenCallback } from "./index.js";
 
@@ -612,12 +613,14 @@ function PresenceProvider(props) {
 function usePresence(topic, { key, meta, watchOnly = false, countOnly = false, ...others } = {}) {
   const store = useStore("usePresence");
   useUnknownOptions(store, others, "key, meta, watchOnly or countOnly");
+  useAwaitedCheck(store, meta);
   const mode = `${watchOnly ? "watch" : "join"}${countOnly ? "Count" : ""}`;
   return useRequest(store, { topic, mode, key, metaJson: watchOnly ? void 0 : JSON.stringify(meta) });
 }
 function useTrackPresence(topic, { key, meta, ...others } = {}) {
   const store = useStore("useTrackPresence");
   useUnknownOptions(store, others, "key or meta");
+  useAwaitedCheck(store, meta);
   const { status, error } = useRequest(store, { topic, mode: "track", key, metaJson: JSON.stringify(meta) });
   return useMemo(() => ({ status, error }), [status, error]);
 }
@@ -773,6 +776,11 @@ function useUnknownOptions(store, others, expected) {
   const names = Object.keys(others).join();
   const log = useSelector(store, () => names ? store.client?.internalLog : void 0, void 0);
   useEffect(() => log && logUnknown(log, others, expected), [log, names]);
+}
+function useAwaitedCheck(store, meta) {
+  const mistake = notAwaited(meta, "meta");
+  const log = useSelector(store, () => mistake ? store.client?.internalLog : void 0, void 0);
+  useEffect(() => mistake && log?.errorOnce(mistake), [log]);
 }
 function useView(hook, request) {
   const store = useStore(hook);

@@ -1,3 +1,64 @@
+// src/common/refused-error.ts
+var HUB_EXCEPTION = /(\w*)HubException: (.*)$/s;
+var MISSING_KEY = /'key' is null: give one, or sign in/;
+var CODES_BY_TEXT = [
+  [/^banned /, "Banned"],
+  [MISSING_KEY, "Unauthenticated"],
+  [/has not joined/, "NotJoined"],
+  [/ of this node stays down/, "Unavailable"],
+  [/\(option: /, "LimitExceeded"]
+];
+var RefusedError = class RefusedError extends Error {
+  name = "RefusedError";
+  /** The stable error code. It can be undefined if the server is older than 0.3, or your own hub method threw the error. */
+  code;
+  constructor(message, options) {
+    super(message, options);
+    this.code = options?.code;
+  }
+  /** Whether the error came from the server, which always names the method in quotes. @internal */
+  static isAnswer(error, method) {
+    return error instanceof Error && error.message.includes(`'${method}'`);
+  }
+  /** Whether a server of 0.1 reports that it is stopping or has lost a shard. Later servers close the connection instead. @internal */
+  static isOfNode(error) {
+    return error instanceof Error && !HUB_EXCEPTION.exec(error.message)?.[1] && /the presence tracker has stopped|it is down after repeated crashes/.test(error.message);
+  }
+  /** Whether the hub lacks the method that was called. SignalR sends no code for that. @internal */
+  static isMissingMethod(error) {
+    return error instanceof RefusedError && error.code === "InvalidRequest" && error.message.includes("Method does not exist");
+  }
+  /** For a `catch` block that handles only some of the server's rejections. @internal */
+  static rethrowUnless(error, isExpected) {
+    if (!(error instanceof RefusedError && isExpected(error))) {
+      throw error;
+    }
+  }
+  /** Finds which of the requested keys was rejected: the longest one in the message, as an ordinary word can be a key too. @internal */
+  namedOf(keys) {
+    const named = [...keys].filter((key) => this.message.includes(key) && asWord(key).test(this.message));
+    return named.sort((one, other) => other.length - one.length)[0];
+  }
+  /** @internal */
+  static fromNotice({ code, reason }) {
+    return new RefusedError(reason, { code });
+  }
+  /** Converts SignalR's error. `sent` is the server's code: empty if its HubException has none, undefined for other errors. @internal */
+  static from(error) {
+    const text = error instanceof Error ? error.message : String(error);
+    const [, sent, message = text] = HUB_EXCEPTION.exec(text) ?? [];
+    const code = sent || (text.startsWith("Failed to invoke") ? "InvalidRequest" : sent === void 0 ? "InternalError" : CODES_BY_TEXT.find(([pattern]) => pattern.test(message))?.[1]);
+    return new RefusedError(message, { cause: error, code });
+  }
+};
+var asWord = (text) => new RegExp(`(^|[^\\p{L}\\p{M}\\p{N}_])${text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")}(?![\\p{L}\\p{M}\\p{N}_])`, "u");
+
+// src/common/awaited.ts
+function notAwaited(value, kind) {
+  const code = kind === "meta" ? "InvalidMeta" : "InvalidPayload";
+  return value instanceof Promise ? new RefusedError(`The ${kind} is a promise. Add await, and pass its result.`, { code }) : void 0;
+}
+
 // src/common/coalesce.ts
 function coalesce(action, schedule = (run) => queueMicrotask(run)) {
   let isScheduled = false;
@@ -170,61 +231,6 @@ function splitNames(names, previous = [[]]) {
   return parts;
 }
 var sizeOf = (name) => byteLength(JSON.stringify([name]));
-
-// src/common/refused-error.ts
-var HUB_EXCEPTION = /(\w*)HubException: (.*)$/s;
-var MISSING_KEY = /'key' is null: give one, or sign in/;
-var CODES_BY_TEXT = [
-  [/^banned /, "Banned"],
-  [MISSING_KEY, "Unauthenticated"],
-  [/has not joined/, "NotJoined"],
-  [/ of this node stays down/, "Unavailable"],
-  [/\(option: /, "LimitExceeded"]
-];
-var RefusedError = class RefusedError extends Error {
-  name = "RefusedError";
-  /** The stable error code. It can be undefined if the server is older than 0.3, or your own hub method threw the error. */
-  code;
-  constructor(message, options) {
-    super(message, options);
-    this.code = options?.code;
-  }
-  /** Whether the error came from the server, which always names the method in quotes. @internal */
-  static isAnswer(error, method) {
-    return error instanceof Error && error.message.includes(`'${method}'`);
-  }
-  /** Whether a server of 0.1 reports that it is stopping or has lost a shard. Later servers close the connection instead. @internal */
-  static isOfNode(error) {
-    return error instanceof Error && !HUB_EXCEPTION.exec(error.message)?.[1] && /the presence tracker has stopped|it is down after repeated crashes/.test(error.message);
-  }
-  /** Whether the hub lacks the method that was called. SignalR sends no code for that. @internal */
-  static isMissingMethod(error) {
-    return error instanceof RefusedError && error.code === "InvalidRequest" && error.message.includes("Method does not exist");
-  }
-  /** For a `catch` block that handles only some of the server's rejections. @internal */
-  static rethrowUnless(error, isExpected) {
-    if (!(error instanceof RefusedError && isExpected(error))) {
-      throw error;
-    }
-  }
-  /** Finds which of the requested keys was rejected: the longest one in the message, as an ordinary word can be a key too. @internal */
-  namedOf(keys) {
-    const named = [...keys].filter((key) => this.message.includes(key) && asWord(key).test(this.message));
-    return named.sort((one, other) => other.length - one.length)[0];
-  }
-  /** @internal */
-  static fromNotice({ code, reason }) {
-    return new RefusedError(reason, { code });
-  }
-  /** Converts SignalR's error. `sent` is the server's code: empty if its HubException has none, undefined for other errors. @internal */
-  static from(error) {
-    const text = error instanceof Error ? error.message : String(error);
-    const [, sent, message = text] = HUB_EXCEPTION.exec(text) ?? [];
-    const code = sent || (text.startsWith("Failed to invoke") ? "InvalidRequest" : sent === void 0 ? "InternalError" : CODES_BY_TEXT.find(([pattern]) => pattern.test(message))?.[1]);
-    return new RefusedError(message, { cause: error, code });
-  }
-};
-var asWord = (text) => new RegExp(`(^|[^\\p{L}\\p{M}\\p{N}_])${text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")}(?![\\p{L}\\p{M}\\p{N}_])`, "u");
 
 // src/common/options.ts
 function describeUnknown(others, expected) {
@@ -957,6 +963,10 @@ var Presence = class extends Unproxied {
   }
 };
 function toMetaJson(meta) {
+  const mistake = notAwaited(meta, "meta");
+  if (mistake) {
+    throw mistake;
+  }
   const isListed = meta instanceof Object && "phx_ref" in meta;
   const withoutServerFields = { phx_ref: void 0, phx_ref_prev: void 0, phx_since: void 0, phx_node: void 0 };
   return JSON.stringify(isListed ? { ...meta, ...withoutServerFields } : meta ?? {});
@@ -2753,6 +2763,10 @@ var Topics = class {
     return topic;
   }
   send(topicName, name, payload) {
+    const mistake = notAwaited(payload, "payload");
+    if (mistake) {
+      return Promise.reject(mistake);
+    }
     const send = (session) => (session ?? this.#connection).invoke("SendToTopic", topicName, name, payload);
     const topic = this.#reconciler.moveStage ? this.getOrAdd(topicName) : this.#byName.get(wellFormed(topicName));
     return topic ? new Promise((resolve) => topic.afterJoin((session) => resolve(send(session)))) : send();
@@ -4026,6 +4040,7 @@ export {
   loadSignalR,
   logUnknown,
   namesIn,
+  notAwaited,
   onDeadline,
   passive,
   policyOf,

@@ -1,3 +1,4 @@
+import { notAwaited } from "./common/awaited.js";
 import { Listeners } from "./common/listeners.js";
 import { logUnknown } from "./common/options.js";
 import { RefusedError } from "./common/refused-error.js";
@@ -284,6 +285,11 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
 
 // A meta that was read from a list has the fields that the server adds, which the server would reject.
 function toMetaJson(meta: object | null | undefined): string {
+  const mistake = notAwaited(meta, "meta");
+  if (mistake) {
+    throw mistake;
+  }
+
   const isListed = meta instanceof Object && "phx_ref" in meta;
   const withoutServerFields = { phx_ref: undefined, phx_ref_prev: undefined, phx_since: undefined, phx_node: undefined };
   return JSON.stringify(isListed ? { ...meta, ...withoutServerFields } : (meta ?? {}));

@@ -6,6 +6,7 @@ import {
   useSyncExternalStore,
 } from "react";
 import { ConnectionLostError } from "./common/connection-lost-error.js";
+import { notAwaited } from "./common/awaited.js";
 import { logUnknown } from "./common/options.js";
 import type {
   AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, MessageCallback, PageRange, TokenCallback, TopicMessage,
@@ -125,6 +126,7 @@ export function usePresence<TMeta extends object = AnyMeta>(
 ): TopicSnapshot<TMeta> {
   const store = useStore("usePresence");
   useUnknownOptions(store, others, "key, meta, watchOnly or countOnly");
+  useAwaitedCheck(store, meta);
   const mode = `${watchOnly ? "watch" : "join"}${countOnly ? "Count" : ""}` as const;
   return useRequest(store, { topic, mode, key, metaJson: watchOnly ? undefined : JSON.stringify(meta) });
 }
@@ -136,6 +138,7 @@ export function useTrackPresence<TMeta extends object = AnyMeta>(
 ): SubscriptionState {
   const store = useStore("useTrackPresence");
   useUnknownOptions(store, others, "key or meta");
+  useAwaitedCheck(store, meta);
   const { status, error } = useRequest(store, { topic, mode: "track", key, metaJson: JSON.stringify(meta) });
   return useMemo(() => ({ status, error }), [status, error]);
 }
@@ -373,6 +376,13 @@ function useUnknownOptions(store: PresenceStore, others: object, expected: strin
   const names = Object.keys(others).join();
   const log = useSelector(store, () => (names ? store.client?.internalLog : undefined), undefined);
   useEffect(() => log && logUnknown(log, others, expected), [log, names]);
+}
+
+// Logs instead of throwing, which would unmount the page.
+function useAwaitedCheck(store: PresenceStore, meta: unknown): void {
+  const mistake = notAwaited(meta, "meta");
+  const log = useSelector(store, () => (mistake ? store.client?.internalLog : undefined), undefined);
+  useEffect(() => mistake && log?.errorOnce(mistake), [log]);
 }
 
 /** @param request Must be memoized. */

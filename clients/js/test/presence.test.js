@@ -784,3 +784,16 @@ test("a client that ends its connection for a call that failed says why", async 
   });
   assert.deepEqual(reasons, ["WebSocket is not in the OPEN state", undefined]);
 });
+
+test("a promise is rejected as a meta and as a payload, instead of being sent as an empty object", async () => {
+  const { hub, client } = await started();
+  const [promise, message] = [Promise.resolve({ n: 2 }), /is a promise\. Add await/];
+  const { presence } = await joined(hub, client);
+
+  await assert.rejects(presence.update(promise), { code: "InvalidMeta", message });
+  await assert.rejects(presence.update(async meta => meta), { code: "InvalidMeta", message });
+  await assert.rejects(presence.send("said", promise), { code: "InvalidPayload", message });
+  await assert.rejects(new Presence(client, "other").join("ann", promise), { code: "InvalidMeta", message });
+  await assert.rejects(new Presence(client, "other").track("ann", promise), { code: "InvalidMeta", message });
+  await client.stop();
+});

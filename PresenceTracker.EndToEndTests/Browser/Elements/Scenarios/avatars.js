@@ -83,3 +83,9 @@ export async function An_anonymous_join_without_a_user_names_the_attribute() {
   const { code, message } = page.$("presence-avatars").error;
   assertEqual([code, [message, ...logged].filter(text => !text.includes('user="ann"'))], ["Unauthenticated", []]);
 }
+
+export async function A_meta_that_is_a_promise_logs_an_error() {
+  const page = await open("ann", avatars());
+  page.$("presence-avatars").meta = page.Promise.resolve({ name: "Ann" });
+  assertEqual(errors.splice(0), ["RefusedError: The meta is a promise. Add await, and pass its result."]);
+}

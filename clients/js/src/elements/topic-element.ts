@@ -1,3 +1,4 @@
+import { notAwaited } from "../common/awaited.js";
 import { isSet, readFlag, readInteger, readName, readObject, readUser } from "./attributes.js";
 import { type Declaration, page } from "./page.js";
 import { PresenceElement } from "./presence-element.js";
@@ -35,6 +36,11 @@ export abstract class TopicElement extends PresenceElement {
   }
 
   set meta(value: object | string | null | undefined) {
+    const mistake = notAwaited(value, "meta");
+    if (mistake) {
+      page.log.errorOnce(mistake);
+    }
+
     this.reflect("meta", value && (typeof value === "string" ? value : JSON.stringify(value)));
   }
 

@@ -1,3 +1,4 @@
+import { notAwaited } from "../common/awaited.js";
 import { type Notice, RefusedError } from "../common/refused-error.js";
 import type { Diff, Entries, TopicMessage } from "../common/types.js";
 import { wellFormed } from "../common/well-formed.js";
@@ -42,6 +43,11 @@ export class Topics {
   }
 
   send(topicName: string, name: string, payload: unknown): Promise<void> {
+    const mistake = notAwaited(payload, "payload");
+    if (mistake) {
+      return Promise.reject(mistake);
+    }
+
     const send = (session?: Session) => (session ?? this.#connection).invoke<void>("SendToTopic", topicName, name, payload);
     const topic = this.#reconciler.moveStage ? this.getOrAdd(topicName) : this.#byName.get(wellFormed(topicName));
     return topic ? new Promise(resolve => topic.afterJoin(session => resolve(send(session)))) : send();

@@ -28,6 +28,8 @@ const Suspended = () => use(NEVER);
 const LIST_STYLE = { position: "relative", height: 200, overflowY: "auto" };
 
 const components = {
+  UnawaitedMeta: ({ topic, user }) => listOf(hooks.usePresence(topic, { key: user, meta: NEVER })),
+
   Table: () => output("table", Array.from({ length: 100 }, (_, row) => h(ViewersRow, { topic: `ticket${row}`, key: row }))),
 
   List({ topic }) {
