@@ -1181,12 +1181,13 @@ var AVATAR_STYLES = `
   .activity, .status {
     --mark: calc(var(--size) * .3125); position: absolute; left: calc(50% - var(--mark) / 2); width: var(--mark); height: var(--mark);
     border-radius: 50%; forced-color-adjust: none;
+    transition: 1ms allow-discrete; transition-property: inset, margin, translate, transform, opacity, visibility;
   }
   .activity { bottom: -6%; background: var(--presence-activity-color, #f59e0b) }
   .status { top: -6% }
-  .has-status .face { --top: radial-gradient(circle at 50% 9.6%, var(--gap)) }
-  .has-activity .face { --bottom: radial-gradient(circle at 50% 90.4%, var(--gap)) }
-  :is(.has-status, .has-activity) .face {
+  .top-gap { --top: radial-gradient(circle at 50% 9.6%, var(--gap)) }
+  .bottom-gap { --bottom: radial-gradient(circle at 50% 90.4%, var(--gap)) }
+  .top-gap, .bottom-gap {
     --all: linear-gradient(#000 0 0); mask: var(--seam, var(--all)), var(--top, var(--all)), var(--bottom, var(--all));
     mask-composite: intersect;
   }
@@ -1204,6 +1205,9 @@ var Avatar = class {
   #url;
   constructor(attributes) {
     this.element = createPart("avatar", attributes, this.#face, this.#badge, this.#status);
+    this.element.addEventListener("transitionend", this.#cutGaps);
+    const resizes2 = typeof ResizeObserver === "undefined" ? void 0 : new ResizeObserver(this.#cutGaps);
+    [this.#badge, this.#status].forEach((badge) => resizes2?.observe(badge));
   }
   update(user, locale) {
     const { name, avatar, activities, color, status } = user;
@@ -1214,7 +1218,6 @@ var Avatar = class {
     });
     this.#status.className = `status ${status ?? ""}`;
     this.#status.hidden = !status;
-    this.element.className = `avatar${status ? " has-status" : ""}${activities.length > 0 ? " has-activity" : ""}`;
     this.element.style.setProperty("--presence-user-color", color);
     this.#badge.hidden = activities.length === 0;
     setText(this.#initials, initialsOf(name, locale));
@@ -1223,6 +1226,17 @@ var Avatar = class {
     }
     return this;
   }
+  /** A gap would be a hole, unless its badge has the default place and size. */
+  #cutGaps = () => {
+    const face = this.#face.getBoundingClientRect();
+    const isAt = (badge, top) => {
+      const [{ x, y, width }, { opacity, visibility }] = [badge.getBoundingClientRect(), getComputedStyle(badge)];
+      const deviation = Math.hypot((x - face.x) / face.width - 0.344, (y - face.y) / face.height - top, width / face.width - 0.3125);
+      return deviation < 0.04 && opacity !== "0" && visibility === "visible";
+    };
+    this.#face.classList.toggle("top-gap", isAt(this.#status, -0.06));
+    this.#face.classList.toggle("bottom-gap", isAt(this.#badge, 0.7475));
+  };
   #load(url) {
     this.#face.replaceChildren(this.#initials);
     if (url) {
@@ -2357,6 +2371,10 @@ function findTarget(index, { anchor, row }) {
   const [{ targets }, id] = [cacheOf(index), `${anchor.slice(0, 6)} ${row}`];
   if (!targets.has(id)) {
     targets.set(id, row ? rowsOf(index).find(row, () => findByLandmark(index, anchor)) : findByLandmark(index, anchor));
+    if (row && !targets.get(id)) {
+      const advice = "Its row is missing or has other texts on this page. Give each row an ID with data-presence-anchor.";
+      page.log.failure("Showing a cursor", new Error(advice), { isObserved: false });
+    }
   }
   return targets.get(id);
 }

@@ -4,6 +4,7 @@ const avatars = (attributes = "") => `<presence-avatars topic="${topic}" ${attri
 const joinUsers = (length, metaOf = () => ({})) =>
   Promise.all(Array.from({ length }, (_, index) => join(`u${String(index).padStart(2, "0")}`, undefined, metaOf(index))));
 const partOf = (page, part) => partsOf(page, "avatars", part)[0];
+const gapsOf = (page, avatar) => page.getComputedStyle(avatar.querySelector("[part=face]")).maskImage.match(/at 50% /g)?.length ?? 0;
 const linesOf = element => Math.round(element.offsetHeight / 33);
 
 export async function With_overflow_count_the_count_is_plain_text_in_a_link_and_loads_no_further_users() {
@@ -69,7 +70,23 @@ export async function Each_badge_is_nearer_to_its_own_avatar_than_to_the_seam_wi
     assertEqual(badges.map(badge => badge.width > 0 && badge.left > left + width / 4 && badge.right < right - width / 4), [true, true]);
 
     // A gap separates the badges from the face, whatever its color or picture.
-    assertEqual(page.getComputedStyle(avatar.querySelector("[part=face]")).maskImage.match(/at 50% /g).length, 2);
+    await until(() => gapsOf(page, avatar) === 2);
+  }
+}
+
+export async function A_badge_that_the_page_hides_or_moves_leaves_no_hole() {
+  await joinUsers(1, () => ({ activity: "editing", idle: true }));
+  const page = await open("ann", avatars(), { head: "<style id=own>::part(status), ::part(activity) { display: none }</style>" });
+  await until(() => partOf(page, "avatar"));
+  const hasGaps = (count, css) => until(() => gapsOf(page, partOf(page, "avatar")) === count, `${count} gaps with ${css}`);
+  await hasGaps(0, "hidden badges");
+
+  const rules = ["display: none", "visibility: hidden", "opacity: 0", "left: auto; right: 0", "translate: 12px", "width: 4px; height: 4px"];
+  for (const css of rules.flatMap(rule => [`::part(status) { ${rule} }`, `::part(activity) { ${rule} }`])) {
+    page.$("#own").textContent = "::part(status), ::part(activity) { background: teal }";
+    await hasGaps(2, "another color");
+    page.$("#own").textContent = css;
+    await hasGaps(1, css);
   }
 }
 

@@ -178,3 +178,36 @@ export async function A_malformed_row_shows_no_cursor() {
     await until(() => partsOf(ann, "cursors", "cursor").length === 1, `no cursor for ${JSON.stringify(row)}`);
   }
 }
+
+export async function A_row_that_differs_between_users_logs_one_warning_that_names_the_attribute() {
+  const table = action => anchored(`<table>${CUSTOMERS.map(name => `<tr><td><b>${name}</b><td>${action}`).join("")}</table>`);
+  const [ann, bob] = await Promise.all([open("ann", table("Edit")), open("bob", table("View"))]);
+  const warnings = [];
+  bob.console.warn = warning => warnings.push(warning);
+
+  for (const [index, name] of [...ann.document.querySelectorAll("b")].slice(0, 2).entries()) {
+    point(ann, ann.$("h1"));
+    await until(() => isCursorOn(bob, bob.$("h1")));
+    assertEqual(warnings.length, index);
+    point(ann, name);
+    await until(() => !cursorOf(bob));
+  }
+
+  assertEqual(warnings.map(warning => warning.includes("data-presence-anchor")), [true]);
+}
+
+export async function With_IDs_a_cursor_stays_on_its_line_of_a_form_that_was_renumbered() {
+  const line = (id, index) =>
+    `<div data-presence-anchor="${id}"><input name="Lines[${index}].Product"><input name="Lines[${index}].Quantity"></div>`;
+  const form = ids => anchored(`<form>${ids.map(line).join("")}</form>`);
+  const [ann, bob] = await Promise.all([open("ann", form([71, 72, 73, 74])), open("bob", form([72, 73, 74]))]);
+  const fieldOf = (frame, id) => frame.$(`[data-presence-anchor="${id}"] input`);
+
+  for (const id of [72, 73, 74]) {
+    point(ann, fieldOf(ann, id));
+    await until(() => isCursorOn(bob, fieldOf(bob, id)));
+  }
+
+  point(ann, fieldOf(ann, 71));
+  await until(() => !cursorOf(bob));
+}

@@ -1,5 +1,6 @@
 import { boxesOf, distanceTo, nearestCharacter } from "./characters.js";
 import { closest, contains, type ContentIndex, CONTROLS, type Entry, hasIdIn, pathOf } from "./content-index.js";
+import { page } from "./page.js";
 import { MARKS_MAX, NEIGHBORS, type RowAnchor, Rows } from "./rows.js";
 
 const CLICKABLE = `${CONTROLS}, a`;
@@ -134,6 +135,10 @@ function findTarget(index: ContentIndex, { anchor, row }: Anchors): Entry | unde
   const [{ targets }, id] = [cacheOf(index), `${anchor.slice(0, 6)} ${row}`];
   if (!targets.has(id)) {
     targets.set(id, row ? rowsOf(index).find(row, () => findByLandmark(index, anchor)) : findByLandmark(index, anchor));
+    if (row && !targets.get(id)) {
+      const advice = "Its row is missing or has other texts on this page. Give each row an ID with data-presence-anchor.";
+      page.log.failure("Showing a cursor", new Error(advice), { isObserved: false });
+    }
   }
 
   return targets.get(id);

@@ -9,6 +9,7 @@ export const STATUS_SHAPES = `
   .busy { background: linear-gradient(#fff 0 0) center / 64% 22% no-repeat var(--presence-busy-color, #dc2626) }`;
 
 // The badges are centered, because avatars overlap at their sides. Each has a gap cut out of the face, which fits any color or picture.
+// Their transition is invisible. Its event reports that the page has moved or hidden a badge.
 export const AVATAR_STYLES = `
   .face {
     display: flex; align-items: center; justify-content: center; width: var(--size); height: var(--size); overflow: hidden;
@@ -22,12 +23,13 @@ export const AVATAR_STYLES = `
   .activity, .status {
     --mark: calc(var(--size) * .3125); position: absolute; left: calc(50% - var(--mark) / 2); width: var(--mark); height: var(--mark);
     border-radius: 50%; forced-color-adjust: none;
+    transition: 1ms allow-discrete; transition-property: inset, margin, translate, transform, opacity, visibility;
   }
   .activity { bottom: -6%; background: var(--presence-activity-color, #f59e0b) }
   .status { top: -6% }
-  .has-status .face { --top: radial-gradient(circle at 50% 9.6%, var(--gap)) }
-  .has-activity .face { --bottom: radial-gradient(circle at 50% 90.4%, var(--gap)) }
-  :is(.has-status, .has-activity) .face {
+  .top-gap { --top: radial-gradient(circle at 50% 9.6%, var(--gap)) }
+  .bottom-gap { --bottom: radial-gradient(circle at 50% 90.4%, var(--gap)) }
+  .top-gap, .bottom-gap {
     --all: linear-gradient(#000 0 0); mask: var(--seam, var(--all)), var(--top, var(--all)), var(--bottom, var(--all));
     mask-composite: intersect;
   }
@@ -50,6 +52,11 @@ export class Avatar {
 
   constructor(attributes: Record<string, string>) {
     this.element = createPart("avatar", attributes, this.#face, this.#badge, this.#status);
+    this.element.addEventListener("transitionend", this.#cutGaps);
+
+    // Test environments such as jsdom have no ResizeObserver.
+    const resizes = typeof ResizeObserver === "undefined" ? undefined : new ResizeObserver(this.#cutGaps);
+    [this.#badge, this.#status].forEach(badge => resizes?.observe(badge));
   }
 
   update(user: ElementUser, locale: string): this {
@@ -61,7 +68,6 @@ export class Avatar {
     });
     this.#status.className = `status ${status ?? ""}`;
     this.#status.hidden = !status;
-    this.element.className = `avatar${status ? " has-status" : ""}${activities.length > 0 ? " has-activity" : ""}`;
     this.element.style.setProperty("--presence-user-color", color);
     this.#badge.hidden = activities.length === 0;
     setText(this.#initials, initialsOf(name, locale));
@@ -71,6 +77,18 @@ export class Avatar {
 
     return this;
   }
+
+  /** A gap would be a hole, unless its badge has the default place and size. */
+  readonly #cutGaps = (): void => {
+    const face = this.#face.getBoundingClientRect();
+    const isAt = (badge: Element, top: number) => {
+      const [{ x, y, width }, { opacity, visibility }] = [badge.getBoundingClientRect(), getComputedStyle(badge)];
+      const deviation = Math.hypot((x - face.x) / face.width - 0.344, (y - face.y) / face.height - top, width / face.width - 0.3125);
+      return deviation < 0.04 && opacity !== "0" && visibility === "visible";
+    };
+    this.#face.classList.toggle("top-gap", isAt(this.#status, -0.06));
+    this.#face.classList.toggle("bottom-gap", isAt(this.#badge, 0.7475));
+  };
 
   #load(url: string | undefined): void {
     this.#face.replaceChildren(this.#initials);
