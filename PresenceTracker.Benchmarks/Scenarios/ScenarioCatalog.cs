@@ -43,6 +43,7 @@ internal static class ScenarioCatalog
             new TrackScenario(withPeers, isBrief),
             new ListScenario(),
             new LookUpScenario(),
+            new LeaseEndScenario(),
             new MemoryScenario(),
             new PropagationScenario(),
             new SustainedScenario(),
