@@ -17,7 +17,6 @@ internal sealed class LeaseHandoverSimulation
     private readonly SlowReceiverChecker _receiverChecker;
     private readonly SimulatedCluster _cluster;
     private readonly LeaseBackends _backends;
-    private SimulatedNode? _olderNode;
     private SimulatedNode? _job;
 
     private LeaseHandoverSimulation(ulong seed, bool isTraced, TextWriter? trace)
@@ -56,7 +55,7 @@ internal sealed class LeaseHandoverSimulation
         LaggingReader,
         ShardCrashes,
         AllStop,
-        OlderPeer,
+        TracksAndEnds,
         JobCrashes,
         JobInherits,
         SlowWebhook,
@@ -150,8 +149,7 @@ internal sealed class LeaseHandoverSimulation
                 peers.ForEach(_checker.MayLoseLeasesOf);
                 peers.ForEach(peer => Soon(() => Stop(peer)));
                 break;
-            case HandoverKind.OlderPeer:
-                _olderNode = _prng.Pick(peers);
+            case HandoverKind.TracksAndEnds:
                 TrackAndEndSoon();
                 break;
             case HandoverKind.JobCrashes:
@@ -160,7 +158,7 @@ internal sealed class LeaseHandoverSimulation
                 TrackAndEndSoon();
                 break;
             case HandoverKind.JobInherits:
-                // No peer announces the option, as in 0.11.
+                // No peer has the option.
                 _backends.Avoid(_job = receiver);
                 break;
         }
@@ -239,7 +237,11 @@ internal sealed class LeaseHandoverSimulation
                 throw Failure($"the handover of {node} took {_cluster.Events.Now - began}");
             if (
                 remaining > 0
-                && _kind is HandoverKind.RollingRestart or HandoverKind.ReceiverStops or HandoverKind.OlderPeer or HandoverKind.JobInherits
+                && _kind
+                    is HandoverKind.RollingRestart
+                        or HandoverKind.ReceiverStops
+                        or HandoverKind.TracksAndEnds
+                        or HandoverKind.JobInherits
             )
                 throw Failure($"{node} counts {remaining} leases as lost");
             if (--waiting == 0)
@@ -250,11 +252,7 @@ internal sealed class LeaseHandoverSimulation
     private (NodeRecord, MemberState) Announced((NodeRecord Record, MemberState State) node)
     {
         var process = node.Record.Node.Incarnation.ProcessId;
-        var record = node.Record with
-        {
-            Release = process == _olderNode?.ProcessId ? ReleaseNumber.Previous : ReleaseNumber.Own,
-            HandsLeasesOver = _kind != HandoverKind.JobInherits && process != _job?.ProcessId,
-        };
+        var record = node.Record with { HandsLeasesOver = _kind != HandoverKind.JobInherits && process != _job?.ProcessId };
         return (record, node.State);
     }
 

@@ -35,7 +35,7 @@ internal sealed class SimulatedCluster
         _startCounts = new int[options.Nodes];
         _wallClockOffsets = options.ClockSkews.IsEmpty ? new TimeSpan[options.Nodes] : [.. options.ClockSkews];
         _haveSteppedClocks = new bool[options.Nodes];
-        _driftMax = options.Faults.Contains(FaultKind.ClockDrift) ? 0.02 : 0;
+        _driftMax = options.Faults.Contains(FaultKind.ClockDrift) ? 0.02 : options.DriftMax;
         Trace = new TraceWriter(Events, isTraced, trace);
         SeedAddresses = [.. Enumerable.Range(0, options.SeedNodes).Select(AddressOf)];
         Network = new SimulatedNetwork(this, prng.Fork());

@@ -57,6 +57,8 @@ internal sealed class Simulation
             Include(StallSimulation.Run(seed, isTraced, trace));
         if (report.HasPassed && seed % LeaseHandoverSimulation.SeedInterval == 0)
             Include(LeaseHandoverSimulation.Run(seed, isTraced, trace));
+        if (report.HasPassed && seed % LeaseOrderSimulation.SeedInterval == 0)
+            Include(LeaseOrderSimulation.Run(seed, isTraced, trace));
         if (report.HasPassed && seed % StartupSimulation.SeedInterval == 0)
             Include(StartupSimulation.Run(seed, isTraced, trace));
         return report;

@@ -68,6 +68,9 @@ internal sealed record SwarmOptions
     /// <summary>The share of local changes at which a node is busy, so that they wait for a frame.</summary>
     public double BusyShare { get; init; }
 
+    /// <summary>How far each monotonic clock can drift, in seconds per second, unless <see cref="FaultKind.ClockDrift"/> applies.</summary>
+    public double DriftMax { get; init; }
+
     public DeliveryOptions Delivery { get; init; } = new();
 
     /// <summary>The settings with which the nodes report events to a receiver; null if they do not.</summary>

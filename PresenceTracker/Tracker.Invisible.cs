@@ -59,26 +59,27 @@ public sealed partial class Tracker
             return await _shards.WriteAsync(change, cancellationToken).ConfigureAwait(false);
         }
 
-        // The list may not show the caller's earlier writes yet, so the shard decides unless another node holds the lease.
-        var listed = GetAllByKey(topic, key, id.Owner);
-        if (owner is Owner.LeaseOwner { IsFromPresence: false } own && listed.TrueForAll(presence => presence.Node.Address == Self.Address))
+        var lease = (Owner.LeaseOwner)owner;
+        if (lease.IsFromPresence)
         {
-            var renew = new WriteOperation.Renew(id, _runtime.Refs.Next(), Meta: null, Lease: own.Duration)
-            {
-                IsInvisible = isInvisible,
-                Since = Clock.GetUtcNow().ToUnixTimeSeconds(),
-            };
-            var renewed = await _shards.WriteAsync(renew, cancellationToken).ConfigureAwait(false);
-            return renewed.Status == TrackStatus.AlreadyTracked ? renewed with { Status = TrackStatus.Unchanged } : renewed;
+            // Tracking rejects such an owner.
+            return GetAllByKey(topic, key, id.Owner) is []
+                ? NotTracked
+                : await TrackAsync(topic, key, owner, cancellationToken: cancellationToken).ConfigureAwait(false);
         }
 
-        if (listed is not [var lease, ..])
-            return new TrackResult(TrackStatus.NotTracked, null);
-
-        // A renewal lets this node take the lease over if the node that holds it does not respond.
-        var renewal = TrackAsync(topic, key, owner, lease.Meta, lease.LeaveGrace, orUpdate: false, cancellationToken, isInvisible);
-        var result = await renewal.ConfigureAwait(false);
-        return result with { Status = result.Status == TrackStatus.AlreadyTracked ? TrackStatus.Unchanged : TrackStatus.Updated };
+        var renew = new WriteOperation.Renew(id, _runtime.Refs.Next(), Meta: null, Lease: lease.Duration)
+        {
+            IsInvisible = isInvisible,
+            Since = Clock.GetUtcNow().ToUnixTimeSeconds(),
+        };
+        var result = await _leases.WriteAsync(renew, cancellationToken).ConfigureAwait(false);
+        return result.Status switch
+        {
+            TrackStatus.AlreadyTracked => result with { Status = TrackStatus.Unchanged },
+            TrackStatus.Tracked => result with { Status = TrackStatus.Updated },
+            _ => result,
+        };
     }
 
     /// <summary>Returns an immutable snapshot of the invisible presences in a topic. O(1).</summary>

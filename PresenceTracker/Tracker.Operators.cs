@@ -111,8 +111,8 @@ public sealed partial class Tracker
 
     /// <summary>Ends all presences of a key in a topic, regardless of their owners and nodes.</summary>
     /// <remarks>
-    /// This includes a presence whose track call has just returned on another node, so the call first waits up to 1 second for the other
-    /// nodes. The owner can track a presence again. The next renewal of a lease does so.
+    /// The listed presences end at once. The call then asks the other nodes for those that they have just tracked, and waits up to 1 second
+    /// for a node that is not known to be unreachable. The owner can track a presence again. The next renewal of a lease does so.
     /// </remarks>
     /// <inheritdoc cref="RemoveAsync"/>
     public Task<HoldersResult> UntrackKeyAsync(string topic, string key, string reason = "", CancellationToken cancellationToken = default)
@@ -175,17 +175,18 @@ public sealed partial class Tracker
         if (user is not null)
             Settings.CheckKey(user);
 
-        // A large request is split into several messages. The kick by user id must be in the first, before the client can reconnect.
-        var live = Directory.LiveNodeEffects.Select(up => up.Node.Node).Append(Self);
-        var connections = user is null ? [] : live.Select(node => UserConnections.ToDisconnect(node, user));
         if (cancellationToken.IsCancellationRequested)
             return Task.FromCanceled<HoldersResult>(cancellationToken);
 
-        // The token ends only the caller's wait. Otherwise a slow peer and a short timeout would leave even the listed presences.
-        return _leases.RemoveWhenCaughtUpAsync(topic, find, Remove).WaitAsync(cancellationToken);
+        // The token ends only the caller's wait. Otherwise a slow peer and a short timeout would leave what that peer has just tracked.
+        return RemoveAsync().WaitAsync(cancellationToken);
 
-        Task<HoldersResult> Remove(IEnumerable<Presence> found) =>
-            RemoveAsync(connections.Concat(found), reason, disconnect, CancellationToken.None);
+        async Task<HoldersResult> RemoveAsync()
+        {
+            CheckReason(reason);
+            var call = new HolderCall(disconnect ? HolderAction.Disconnect : HolderAction.Remove, [], reason);
+            return await _leases.RemoveAsync(call, topic, find, user).ConfigureAwait(false);
+        }
     }
 
     private static void CheckReason(string reason)

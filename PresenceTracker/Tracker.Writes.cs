@@ -27,7 +27,7 @@ public sealed partial class Tracker
     /// </param>
     /// <returns>
     /// <see cref="TrackStatus.Tracked"/>, or <see cref="TrackStatus.AlreadyTracked"/> if the owner already tracks the key in the topic. In
-    /// both cases, a lease is renewed. <see cref="TrackStatus.NotTracked"/> if the token of <see cref="Owner.Until"/> is canceled.
+    /// both cases, a lease is renewed. <see cref="TrackStatus.NotTracked"/> if the owner has ended, as with <see cref="Owner.Until"/>.
     /// </returns>
     /// <exception cref="LimitExceededException">
     /// The topic, key, owner or meta is too long; the grace is out of range; this node has reached its presence limit; or too many calls
@@ -63,7 +63,7 @@ public sealed partial class Tracker
     /// </param>
     /// <returns>
     /// <see cref="TrackStatus.Tracked"/>, <see cref="TrackStatus.Updated"/> or <see cref="TrackStatus.Unchanged"/>. In all cases, a lease
-    /// is renewed. <see cref="TrackStatus.NotTracked"/> if the token of <see cref="Owner.Until"/> is canceled.
+    /// is renewed. <see cref="TrackStatus.NotTracked"/> if the owner has ended, as with <see cref="Owner.Until"/>.
     /// </returns>
     /// <inheritdoc cref="TrackAsync(string, string, Owner, Meta?, TimeSpan?, CancellationToken)"/>
     public Task<TrackResult> TrackOrUpdateAsync(
@@ -119,7 +119,10 @@ public sealed partial class Tracker
     /// Replaces the meta of a presence, without renewing its lease. If the new meta is structurally equal to the current one, nothing
     /// changes and subscribers are not notified.
     /// </summary>
-    /// <remarks>A lease is updated on whichever node holds it. Other presences can only be updated on their own node.</remarks>
+    /// <remarks>
+    /// A lease is updated on whichever node holds it, even if its track call has only just returned there. Other presences can only be
+    /// updated on their own node.
+    /// </remarks>
     /// <returns>
     /// <see cref="TrackStatus.Updated"/>, <see cref="TrackStatus.Unchanged"/>, <see cref="TrackStatus.NotTracked"/>, or
     /// <see cref="TrackStatus.Unanswered"/> if the node that holds the lease did not respond within 1 second.
@@ -192,12 +195,12 @@ public sealed partial class Tracker
 
     /// <summary>Removes a presence immediately, without the delay (leave grace) that applies when a connection is lost.</summary>
     /// <remarks>
-    /// A lease is removed on whichever node holds it, even if its track call has only just returned there. To find it, the call waits up to
-    /// 1 second for the other nodes.
+    /// A lease is removed on whichever node holds it, even if its track call has only just returned there. If this node does not list the
+    /// lease, it asks the other nodes, and waits up to 1 second for one that is not known to be unreachable.
     /// </remarks>
     /// <returns>
-    /// <see cref="TrackStatus.Untracked"/>, <see cref="TrackStatus.NotTracked"/>, or <see cref="TrackStatus.Unanswered"/> if a node that
-    /// holds or may hold the lease did not respond within 1 second.
+    /// <see cref="TrackStatus.Untracked"/>, <see cref="TrackStatus.NotTracked"/>, or <see cref="TrackStatus.Unanswered"/> if the node
+    /// that holds the lease did not respond within 1 second. The end is then repeated until that node responds.
     /// </returns>
     /// <exception cref="LimitExceededException">
     /// The topic, key or owner is too long, or too many calls are waiting for this node or for others.

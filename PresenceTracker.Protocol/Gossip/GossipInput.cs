@@ -76,7 +76,7 @@ public abstract record GossipInput : IPartMessage
     /// <summary>A shard is still finding connections that broke during a pause of the process. See <see cref="PauseRecovery"/>.</summary>
     internal sealed record LostConnectionFound : GossipInput;
 
-    /// <summary>A shard could not apply a push from <paramref name="Via"/>, because earlier changes are missing.</summary>
+    /// <summary>A shard lacks changes that <paramref name="Via"/> has, as a push or a catch-up has shown.</summary>
     public sealed record GapFound(ReplicaId Replica, NodeId Via) : GossipInput;
 
     /// <summary>

@@ -6,7 +6,8 @@ internal sealed class PullServer(GossipState state)
     public void OnPull(Peer peer, GossipMessage.Pull pull, GossipStep step)
     {
         // Context is the number of the last applied operation. If we are ahead of the peer, ask the shard, whose answer goes to OnServed.
-        if (state.Contexts.PositionOf(pull.Replica) is { } position && position.Context > pull.Position.Context)
+        // This node's own shard can be ahead of what it has reported, by the writes that wait for its flush.
+        if (state.Contexts.PositionOf(pull.Replica) is { } known && (known.Context > pull.Position.Context || state.Owns(pull.Replica)))
         {
             step.Emit(new GossipEffect.ServePull(peer.Id, pull.Token, pull.Replica, pull.Position));
             return;

@@ -33,8 +33,10 @@ public abstract record HandoverMessage : LeaseMessage
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OfferedLease(PresenceId Id, Meta Meta, TimeSpan Duration, MonotonicTime ExpiresAt, int Term)
 {
-    /// <summary>The ref that the lease keeps, so that readers see no change. Null for a new one, which nodes of 0.11 need.</summary>
+    /// <summary>The ref that the lease keeps, so that readers see no change. Null if the receiver must choose one.</summary>
     public string? Ref { get; init; }
+
+    internal LeaseStamps Stamps { get; init; }
 
     /// <summary>How often it was offered before. The receiver skips that many terms, which silent receivers may have used.</summary>
     public int Retries { get; init; }

@@ -6,9 +6,6 @@ namespace PresenceTracker.Protocol.Handovers;
 /// <summary>The other nodes, by their roles in a handover.</summary>
 internal sealed class HandoverPeers(Func<IEnumerable<(NodeRecord Record, MemberState State)>> nodes)
 {
-    // Earlier releases would list both copies of a lease, and the leave of the older would remove the ref from their clients' lists.
-    private const uint FirstReleaseWithMoves = 12;
-
     private readonly SortedSet<NodeId> _stopping = [];
 
     /// <summary>
@@ -24,9 +21,6 @@ internal sealed class HandoverPeers(Func<IEnumerable<(NodeRecord Record, MemberS
     /// <summary>The nodes whose readers must see no gap.</summary>
     public IEnumerable<NodeRecord> Up => nodes().Where(node => node.State == MemberState.Up).Select(node => node.Record);
 
-    /// <summary>Whether a lease can keep its ref.</summary>
-    public bool AllSupportMoves => nodes().All(node => node.State == MemberState.Down || node.Record.Release >= FirstReleaseWithMoves);
-
     public static void Send(NodeId to, HandoverMessage message, IPartContext context) =>
         context.Tell(Part.Leases, new SendHandoverMessage(to, message));
 
@@ -41,5 +35,4 @@ internal sealed class HandoverPeers(Func<IEnumerable<(NodeRecord Record, MemberS
 internal sealed record SendHandoverMessage(NodeId To, HandoverMessage Message);
 
 /// <summary>A peer's message that <see cref="LeasesPart"/> has validated.</summary>
-/// <param name="NextRef">Returns a ref that no presence has yet.</param>
-internal sealed record HandoverMessageReceived(NodeId From, HandoverMessage Message, Func<string> NextRef);
+internal sealed record HandoverMessageReceived(NodeId From, HandoverMessage Message);

@@ -30,14 +30,14 @@ internal sealed class LeaseHandover
     private bool _hasBegun;
 
     /// <param name="writeNow">Makes the shard apply a request before any other.</param>
-    public LeaseHandover(LeaseHandoverRequested first, ReplicationCore core, Action<ShardRequest, IPartContext> writeNow)
+    public LeaseHandover(LeaseHandoverRequested first, ReplicationCore core, LeaseClock clock, Action<ShardRequest, IPartContext> writeNow)
     {
         (_peers, _core, _writeNow) = (new HandoverPeers(first.Nodes), core, writeNow);
         _inherited = first.IsOnlyInherited ? new() : null;
         _offers = new LeaseOffers(_peers, core.Self.Node.Incarnation.ProcessId);
         _waits = new ReplicationWaits(_peers);
         Postponed = new PostponedWrites(_offers);
-        _writes = new RelayedWrites(_peers, _offers, _waits, Postponed, Covers);
+        _writes = new RelayedWrites(_peers, _offers, _waits, Postponed, clock, Covers);
         BeginEpoch(core);
     }
 
@@ -53,20 +53,18 @@ internal sealed class LeaseHandover
 
     public bool HasOffered(PresenceId id) => _offers.Find(id) is not null;
 
-    /// <summary>Whether the shard keeps its copy of a lease until the release, although it lists a newer one.</summary>
+    /// <summary>Whether the lease's writes go to its next holder. One that is only queued competes with other copies as usual.</summary>
     /// <param name="isNew">Whether the local copy is being tracked now, so that its write is still to be relayed.</param>
-    public bool Keeps(Presence own, Presence newer, bool isNew)
-    {
-        // If the lease is only queued, the newer copy has a renewal that this node has missed. An offer could undo that.
-        var id = own.Id;
-        var isMoving = (isNew && Covers(id)) || _offers.IsNew(id) || HasOffered(id);
-        return _offers.IsUnsettled(id) || (isMoving && !(newer.IsInvisible && !own.IsInvisible));
-    }
+    public bool IsMoving(PresenceId id, bool isNew) =>
+        (isNew && Covers(id)) || _offers.IsNew(id) || HasOffered(id) || _offers.IsUnsettled(id);
+
+    /// <summary>Whether the shard keeps its copy of a moving lease until the release, although it lists a newer one.</summary>
+    public bool Keeps(Presence own, Presence newer) => _offers.IsUnsettled(own.Id) || own.IsInvisible || !newer.IsInvisible;
 
     public void BeginEpoch(ReplicationCore core)
     {
         (_core, _tick) = (core, null);
-        core.Set.Listing.Handover = this;
+        core.Leases.Handover = this;
     }
 
     public void Receive(object message, IPartContext context)
@@ -77,7 +75,7 @@ internal sealed class LeaseHandover
             case LeaseHandoverRequested request:
                 _requests.Add(request);
                 break;
-            case HandoverMessageReceived(var from, HandoverMessage.OfferAnswer answer, _):
+            case HandoverMessageReceived(var from, HandoverMessage.OfferAnswer answer):
                 if (_offers.OnAnswer(from, answer) is { Count: > 0 } accepted)
                 {
                     _waits.Add(new ReplicationWait(answer.Replica, answer.Context, now, accepted) { Offer = answer.Token });
@@ -86,7 +84,7 @@ internal sealed class LeaseHandover
                 }
 
                 break;
-            case HandoverMessageReceived(var from, HandoverMessage.Progress progress, _):
+            case HandoverMessageReceived(var from, HandoverMessage.Progress progress):
                 _waits.OnProgress(from, progress);
                 break;
             case RelayedStep relayed:

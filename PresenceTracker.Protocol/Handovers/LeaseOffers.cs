@@ -175,7 +175,6 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
     )
     {
         var (ids, leases) = (new List<PresenceId>(), ImmutableArray.CreateBuilder<OfferedLease>());
-        var keepsRefs = peers.AllSupportMoves;
         for (var bytes = 0; bytes < BytesMax && TakeNext(mustWait) is { } id; )
         {
             _pending[id] = false;
@@ -183,7 +182,7 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
             if (core.Set.GetLocal(id) is not { } own)
                 continue;
 
-            var (renewedAt, duration) = core.Leases.RenewalOf(id);
+            var (renewedAt, duration, stamps) = core.Leases.Find(id)!;
             var retries = _offered.TryGetValue(id, out var earlier) && earlier.Term == own.Term ? earlier.Retries + 1 : 0;
             _offered[id] = (receiver, own.Term, retries);
             var term = _unrelayed.Contains(id) ? Math.Max(own.Term + retries, core.Set.Listing.NewestOf(id)!.Term) : own.Term;
@@ -191,7 +190,8 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
             leases.Add(
                 new OfferedLease(id, own.Meta, duration, renewedAt + duration + clockLead, term)
                 {
-                    Ref = keepsRefs ? own.Ref : null,
+                    Ref = own.Ref,
+                    Stamps = stamps,
                     Retries = retries,
                     LeaveGrace = _requestedGraces.TryGet(id, out var grace) ? grace : own.LeaveGrace,
                     Since = own.SinceUnixSeconds,

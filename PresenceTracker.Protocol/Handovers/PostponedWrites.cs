@@ -40,7 +40,7 @@ internal sealed class PostponedWrites(LeaseOffers offers)
     }
 
     private static bool IsEnd(WriteOperation? operation) =>
-        operation is WriteOperation.Untrack or WriteOperation.Expire or WriteOperation.EndLeaseAgain;
+        operation is WriteOperation.Untrack or WriteOperation.Expire or WriteOperation.EndLease;
 
     private static bool ChangesList(WriteOperation operation, Presence own) =>
         operation switch

@@ -14,14 +14,12 @@ internal sealed class RelayedWrites(
     LeaseOffers offers,
     ReplicationWaits waits,
     PostponedWrites postponed,
+    LeaseClock clock,
     Predicate<PresenceId> covers
 )
 {
     // Half of the time that a forwarding peer waits. It must not take the lease over because this node's receiver is silent.
     private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(500);
-
-    // An update keeps the expiry, but its call needs a valid duration.
-    private static readonly TimeSpan AnyDuration = TimeSpan.FromSeconds(1);
 
     private readonly List<WaitingWrite> _waiting = [];
     private readonly LookupTable<PresenceId, int> _callsInFlight = new();
@@ -47,7 +45,7 @@ internal sealed class RelayedWrites(
             if (postponed.Contains(operation.Id))
                 write.Postponed.Add(operation.Id);
 
-            if (CallOf(operation, status, now) is { } call)
+            if (CallOf(operation, status) is { } call)
             {
                 if (SuccessorsOf(call, set) is { Count: > 0 } holders)
                     calls.AddRange(holders.Select(holder => (index, holder, call)));
@@ -63,7 +61,8 @@ internal sealed class RelayedWrites(
         calls.ForEach(call => _callsInFlight.GetOrAddRef(call.Call.Id)++);
         foreach (var ofReason in calls.GroupBy(call => ReasonOf(request.Operations[call.Index])))
         {
-            var removal = ofReason.Key is { } reason ? new HolderCall(HolderAction.Remove, [], reason) : null;
+            var began = ofReason.First().Call.NotAfter + -LeaseClock.CallDelayMax;
+            var removal = ofReason.Key is { } reason ? new HolderCall(HolderAction.Remove, [], reason) { Began = began } : null;
             write.Steps.Add(new WriteStep.AtHolders([.. ofReason], removal));
             context.Tell(Part.Leases, new RelayedStep(set.Self.Shard, write.Steps[^1], write) { LastOffer = offers.Token });
         }
@@ -110,26 +109,21 @@ internal sealed class RelayedWrites(
 
     public void AnswerAll(IPartContext context) => _waiting.ForEach(write => write.Answer(context));
 
-    private static LeaseCall? CallOf(WriteOperation operation, TrackStatus status, MonotonicTime now) =>
-        operation switch
-        {
-            WriteOperation.Track track => LeaseCall.Renewal(track),
-            WriteOperation.Renew renew when !(now > renew.Until) => new LeaseCall(renew.Id, renew.Lease, renew.Meta)
-            {
-                IsInvisible = renew.IsInvisible,
-                Since = renew.Since,
-            },
-            WriteOperation.Update update when status != TrackStatus.Conflict => new LeaseCall(update.Id, AnyDuration, update.Meta)
-            {
-                IsUpdate = true,
-                ExpectedRef = status == TrackStatus.NotTracked ? update.ExpectedRef : null,
-            },
-            WriteOperation.EndLease or WriteOperation.Untrack => LeaseCall.End(operation.Id),
-            _ => null,
-        };
-
     private static string? ReasonOf(WriteOperation operation) =>
         (operation as WriteOperation.EndLease)?.Text ?? (operation as WriteOperation.Untrack)?.Text;
+
+    private LeaseCall? CallOf(WriteOperation operation, TrackStatus status)
+    {
+        var isVoid = status == TrackStatus.Conflict || operation.NotAfter == default;
+        if (isVoid || (operation as WriteOperation.Renew)?.IsOverdue(clock) == true || LeaseCall.Of(operation) is not { } call)
+            return null;
+
+        return call with
+        {
+            NotAfter = MonotonicTime.Min(operation.NotAfter, clock.Next() + LeaseClock.CallDelayMax),
+            ExpectedRef = status == TrackStatus.NotTracked ? (operation as WriteOperation.Update)?.ExpectedRef : null,
+        };
+    }
 
     private bool IsDone(WaitingWrite write) =>
         write.Steps.Count == 0

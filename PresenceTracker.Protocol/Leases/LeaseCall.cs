@@ -7,30 +7,20 @@ namespace PresenceTracker.Protocol.Leases;
 /// <param name="Id">The presence that the lease owns.</param>
 /// <param name="Duration">How long the lease lasts from now on; zero ends it.</param>
 /// <param name="Meta">For a renewal, the new meta of the presence; null keeps the current meta.</param>
-/// <param name="UnrenewedSince">
-/// For a repeated end, a time on the holder's clock. The end applies only if the lease was neither tracked nor renewed at that time or
-/// later.
-/// </param>
-/// <param name="RenewUntil">
-/// For a renewal, its deadline on the holder's clock; null if that would overflow. After it, the sender tracks the presence itself.
-/// </param>
+/// <param name="RenewUntil">For a renewal, its deadline on the lease clock, or null. After it, the sender tracks it itself.</param>
 /// <param name="IsUpdate">Whether the call only sets the meta and keeps the lease's expiry time.</param>
 /// <remarks>
 /// A lease is a presence that expires unless it is renewed, and its holder is the node that tracks it. A node repeats an end that the
 /// holder has missed, for example during a partition.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LeaseCall(
-    PresenceId Id,
-    TimeSpan Duration,
-    Meta? Meta,
-    MonotonicTime? UnrenewedSince = null,
-    MonotonicTime? RenewUntil = null,
-    bool IsUpdate = false
-)
+public sealed record LeaseCall(PresenceId Id, TimeSpan Duration, Meta? Meta, MonotonicTime? RenewUntil = null, bool IsUpdate = false)
 {
-    // The wire size of field tags, lengths, the duration and the time, rounded up. See the wire schema.
-    private const int EncodedOverheadBytes = 48;
+    // The wire size of field tags, lengths, the duration and the times, rounded up. See the wire schema.
+    private const int EncodedOverheadBytes = 64;
+
+    /// <inheritdoc cref="WriteOperation.NotAfter"/>
+    internal MonotonicTime NotAfter { get; init; } = MonotonicTime.Never;
 
     /// <summary>For a renewal, the requested visibility; null keeps the current one.</summary>
     public bool? IsInvisible { get; init; }
@@ -57,29 +47,36 @@ public sealed record LeaseCall(
     public WriteOperation ToOperation(Func<string> nextRef) =>
         this switch
         {
-            { IsUpdate: true } => new WriteOperation.Update(Id, nextRef(), Meta!, ExpectedRef),
+            { IsUpdate: true } => new WriteOperation.Update(Id, nextRef(), Meta!, ExpectedRef) { NotAfter = NotAfter },
             { IsEnd: false } => new WriteOperation.Renew(Id, nextRef(), Meta, RenewUntil, Duration)
             {
                 IsInvisible = IsInvisible,
                 Since = Since,
+                NotAfter = NotAfter,
             },
-            { UnrenewedSince: { } since } => new WriteOperation.EndLeaseAgain(Id, since),
-            _ => new WriteOperation.EndLease(Id),
+            _ => new WriteOperation.EndLease(Id) { NotAfter = NotAfter },
         };
 
     public static LeaseCall Renewal(PresenceId id, TimeSpan duration, Meta? meta) => new(id, duration, meta);
 
-    /// <summary>The renewal for a track operation. It has the meta only if the caller wants to update it.</summary>
-    public static LeaseCall Renewal(WriteOperation.Track track) =>
-        new(track.Id, track.Lease, track.OrUpdate ? track.Meta : null)
-        {
-            IsInvisible = track.IsInvisible,
-            Since = track.IsInvisible is null ? 0 : track.Since,
-        };
-
     public static LeaseCall End(PresenceId id) => new(id, TimeSpan.Zero, Meta: null);
 
-    public static LeaseCall EndAgain(PresenceId id, MonotonicTime unrenewedSince) => new(id, TimeSpan.Zero, Meta: null, unrenewedSince);
+    /// <summary>Returns the call that makes another node carry out the operation; null if there is none.</summary>
+    internal static LeaseCall? Of(WriteOperation operation) =>
+        operation switch
+        {
+            WriteOperation.Track track => new(track.Id, track.Lease, track.OrUpdate ? track.Meta : null)
+            {
+                IsInvisible = track.IsInvisible,
+                Since = track.IsInvisible is null ? 0 : track.Since,
+            },
+            WriteOperation.Renew renew => new(renew.Id, renew.Lease, renew.Meta) { IsInvisible = renew.IsInvisible, Since = renew.Since },
+
+            // An update keeps the expiry, but its call needs a valid duration.
+            WriteOperation.Update update => new(update.Id, TimeSpan.FromSeconds(1), update.Meta, IsUpdate: true),
+            WriteOperation.EndLease or WriteOperation.Untrack => End(operation.Id),
+            _ => null,
+        };
 }
 
 /// <summary>Asks a node to act on presences that it holds, regardless of their owners. A late or duplicate call is harmless.</summary>
@@ -87,16 +84,30 @@ public sealed record LeaseCall(
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HolderCall(HolderAction Action, ImmutableArray<PresenceId> Ids, string Text = "")
 {
+    /// <summary>When the call began, on the lease clock; the default if unknown. A lease that was renewed later is not removed.</summary>
+    public MonotonicTime Began { get; init; }
+
     /// <summary>Returns the operations that the holder carries out, one for each id.</summary>
     /// <param name="nextRef">Returns a ref that no presence has yet.</param>
-    public ImmutableArray<WriteOperation> ToOperations(Func<string> nextRef) =>
+    /// <param name="isLocal">Whether the call began on this node, so that there is no clock error to allow for.</param>
+    public ImmutableArray<WriteOperation> ToOperations(Func<string> nextRef, bool isLocal)
+    {
+        var notAfter =
+            Began == default || Began > LeaseClock.StampMax
+                ? MonotonicTime.Never
+                : Began + (isLocal ? TimeSpan.Zero : LeaseClock.CallDelayMax);
+        return
         [
             .. Ids.Select(id =>
                 Action == HolderAction.Refresh
                     ? new WriteOperation.Refresh(id, nextRef())
-                    : WriteOperation.EndOf(id, RemovalCause.Removed, Text)
+                    : WriteOperation.EndOf(id, RemovalCause.Removed, Text) with
+                    {
+                        NotAfter = notAfter,
+                    }
             ),
         ];
+    }
 }
 
 /// <summary>The actions that one node can request from another. The numbers are part of the wire format.</summary>

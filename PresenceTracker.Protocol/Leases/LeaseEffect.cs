@@ -28,8 +28,11 @@ public abstract record LeaseEffect
     /// <param name="Results">In the order of the calls if they were answered; default otherwise.</param>
     public sealed record RequestCompleted(ulong Number, LeaseOutcome Outcome, ImmutableArray<TrackResult> Results) : LeaseEffect;
 
-    /// <summary>Make the shards forget these ends, because another node has tracked or renewed the leases since.</summary>
+    [Obsolete("Not used. A shard remembers an end even after a later renewal.")]
     public sealed record ForgetEnds(ImmutableArray<LeaseEnd> Ends) : LeaseEffect;
+
+    /// <summary>Pass this to the shards, so that they submit the ends that the holder has missed while it was silent.</summary>
+    internal sealed record HolderResponded(NodeId Holder) : LeaseEffect;
 
     /// <summary>Count these ends as dropped. The core does not resend them, because too many requests already wait for an answer.</summary>
     public sealed record ReportLeaseEndsDropped(int Count) : LeaseEffect;

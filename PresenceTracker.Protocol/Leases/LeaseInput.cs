@@ -12,7 +12,11 @@ public abstract record LeaseInput : IPartMessage
     private LeaseInput() { }
 
     /// <summary>A peer is up: it is new, or it has returned from down. A suspect peer is still up here.</summary>
-    public sealed record PeerUp(NodeId Peer) : LeaseInput;
+    public sealed record PeerUp(NodeId Peer) : LeaseInput
+    {
+        /// <summary>Whether it runs 0.12. See <see cref="OlderPeerClock"/>.</summary>
+        public bool IsOlder { get; init; }
+    }
 
     /// <summary>A peer is down or removed, or now has a new node id (incarnation).</summary>
     /// <param name="MayReturn">Whether the same process may come back. If not, the core forgets the peer completely.</param>

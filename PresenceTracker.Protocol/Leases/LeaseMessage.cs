@@ -11,7 +11,11 @@ public abstract record LeaseMessage
 
     /// <summary>Asks the holder to renew, update or end these leases (presences that expire unless they are renewed).</summary>
     /// <param name="Token">Repeated in the answer.</param>
-    public sealed record LeaseRequest(ulong Token, ImmutableArray<LeaseCall> Calls) : LeaseMessage;
+    public sealed record LeaseRequest(ulong Token, ImmutableArray<LeaseCall> Calls) : LeaseMessage
+    {
+        /// <summary>The sender's lease clock; the default if it runs 0.12.</summary>
+        public MonotonicTime Clock { get; init; }
+    }
 
     /// <summary>
     /// Asks the holder of these presences to end them, or to give them new refs (version ids) so that subscribers receive an update. The
@@ -24,6 +28,6 @@ public abstract record LeaseMessage
     /// The result of each call, in the order of the request. A result is <see cref="TrackStatus.NotTracked"/> if the node does not hold the
     /// lease.
     /// </summary>
-    /// <param name="Clock">The holder's time after the calls. The requester uses it to express later deadlines in that clock.</param>
+    /// <param name="Clock">The holder's lease clock after the calls, or its monotonic clock if it runs 0.12.</param>
     public sealed record LeaseAnswer(ulong Token, ImmutableArray<TrackResult> Results, MonotonicTime Clock) : LeaseMessage;
 }

@@ -1,14 +1,13 @@
 using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Handovers;
-using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Leases;
 
 /// <summary>
-/// Waits until a shard has applied every write that its peers had acknowledged when the wait began, so that a removal finds them. The shard
-/// asks each peer for the version of its own replica, and waits until replication has reached that version.
+/// Waits until a shard lists every write that a peer had acknowledged when the wait began, so that a call finds them. The shard asks the
+/// peer for the version of its own replica, and pulls what it lacks of that version.
 /// </summary>
 /// <remarks>
 /// <para>This is the read index of Raft (Ongaro, 2014, section 6.4). Deviation: every peer is asked, because each one writes. The question
@@ -16,19 +15,17 @@ namespace PresenceTracker.Protocol.Leases;
 /// <para>It runs inside <see cref="ShardPart"/>, and outlives a crash of the shard.</para>
 /// </remarks>
 /// <param name="firstToken">Must differ between runs of the process, and from the tokens of a handover.</param>
-internal sealed class PeerCatchUp(int shard, NodeDirectory directory, TimeSpan waitMax, ulong firstToken)
+internal sealed class PeerCatchUp(int shard, UnresponsivePeers unresponsive, TimeSpan answerWait, ulong firstToken)
 {
-    // After this time, a question is repeated and missing changes are pulled. An earlier pull would mostly duplicate a push.
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly SortedDictionary<NodeId, Peer> _peers = [];
-    private readonly Queue<(ulong Number, MonotonicTime Until, CatchUpRequest Request)> _waiting = [];
-    private ulong _lastNumber;
-    private Tick? _tick;
+    // A peer that has answered gets longer, because a node that returns from a pause is shown only after about a second.
+    private static readonly TimeSpan ShownWait = TimeSpan.FromSeconds(2);
 
-    /// <summary>The peers that may have acknowledged a write that this node can list. A suspect one is not asked.</summary>
-    public static IEnumerable<NodeId> PeersIn(NodeDirectory directory) =>
-        directory.Staying.Where(node => node.State == MemberState.Up).Select(node => node.Record.Node);
+    // Only the peers that a request waits for, or that have yet to answer.
+    private readonly SortedDictionary<NodeId, Peer> _peers = [];
+    private ulong _lastToken = firstToken;
+    private Tick? _tick;
 
     /// <summary>Answers the question for a shard that has not started or stays down, and so has no presences.</summary>
     public static HandoverMessage.OfferAnswer EmptyAnswer(HandoverMessage.Offer question, NodeId self, MonotonicTime now) =>
@@ -42,19 +39,26 @@ internal sealed class PeerCatchUp(int shard, NodeDirectory directory, TimeSpan w
         switch (message)
         {
             case CatchUpRequest request:
-                _waiting.Enqueue((++_lastNumber, now + waitMax, request));
-                break;
-            case HandoverMessageReceived(var from, HandoverMessage.OfferAnswer answer, _):
-                if (_peers.GetValueOrDefault(from) is { AskedAt: not null } peer && answer.Token == firstToken + peer.AskedFor)
+                foreach (var node in request.Peers)
                 {
-                    peer.AskedAt = null;
-                    peer.Targets.Enqueue((peer.AskedFor, new ReplicaContext(answer.Replica, answer.Context)));
+                    _peers.TryAdd(node, new Peer());
+                    _peers[node].Waiting.Add(new Waiter(request, now + answerWait));
                 }
 
                 break;
+            case HandoverMessageReceived(var from, HandoverMessage.OfferAnswer answer):
+                if (_peers.GetValueOrDefault(from) is { } asked && asked.Question == answer.Token)
+                    OnAnswer(from, asked, new ReplicaContext(answer.Replica, answer.Context));
+                break;
             case Tick when message == _tick:
                 _tick = null;
-                Retry(core, context);
+                foreach (var (node, peer) in _peers)
+                {
+                    peer.PulledAt = null;
+                    if (peer.Question is not null && unresponsive.IsUp(node))
+                        Ask(node, peer, context);
+                }
+
                 break;
         }
 
@@ -64,93 +68,122 @@ internal sealed class PeerCatchUp(int shard, NodeDirectory directory, TimeSpan w
     /// <summary>Completes the requests that are due. Call it after each batch of the shard.</summary>
     public void Advance(ReplicationCore core, MonotonicTime now, IPartContext context)
     {
-        if (_waiting.Count > 0)
+        if (_peers.Count == 0)
+            return;
+
+        var due = now + RetryInterval;
+        foreach (var (node, peer) in _peers.ToList())
         {
-            var up = PeersIn(directory).ToList();
-            up.ForEach(node => Follow(node, core, now, context));
-            CompleteDue(up, now, context);
+            if (!unresponsive.IsUp(node))
+            {
+                Drop(node, context);
+                continue;
+            }
+
+            CompleteDue(node, peer, core, now, context);
+            Follow(node, peer, core, context);
+
+            // An unresponsive peer is asked until it answers, because no request waits for it before that.
+            if (peer is { Waiting: [], Question: null })
+                _peers.Remove(node);
+            else if (peer.Waiting is [var first, ..] && first.Until < due)
+                due = first.Until;
         }
 
-        // A silent peer is asked until it answers, because no request waits for it before that.
-        if (_tick is null && (_waiting.Count > 0 || _peers.Values.Any(peer => peer.AskedAt is not null)))
-        {
-            var isDueFirst = _waiting.TryPeek(out var next) && next.Until < now + RetryInterval;
-            context.Schedule(_tick = new Tick(), isDueFirst ? next.Until - now : RetryInterval);
-        }
+        if (_tick is null && _peers.Count > 0)
+            context.Schedule(_tick = new Tick(), due - now);
     }
 
     /// <summary>Completes all requests, because the shard has stopped for good.</summary>
-    public void Stop(IPartContext context)
+    public void Stop(IPartContext context) => _peers.Keys.ToList().ForEach(node => Drop(node, context));
+
+    private static ulong AppliedOf(ReplicationCore core, ReplicaId replica) => core.Set.PositionOf(replica)?.Context ?? 0;
+
+    private static bool IsListed(ReplicationCore core, ReplicaContext target) =>
+        !core.IsRebuilding
+        && AppliedOf(core, target.Replica) >= target.Context
+        && (target.Context == 0 || core.Set.Replicas.Get(target.Replica)!.Visibility.IsAllShown);
+
+    private void OnAnswer(NodeId node, Peer peer, ReplicaContext version)
     {
-        while (_waiting.TryDequeue(out var next))
-            next.Request.Complete([], context);
+        foreach (var waiter in peer.Waiting.Where(waiter => waiter.Question == peer.Question))
+            (waiter.Target, waiter.Until) = (version, waiter.Until + ShownWait);
+        (peer.Question, peer.PulledAt) = (null, null);
+        unresponsive.Remove(node);
     }
 
-    private static bool HasApplied(ReplicationCore core, ReplicaContext target) =>
-        !core.IsRebuilding && (core.Set.PositionOf(target.Replica)?.Context ?? 0) >= target.Context;
-
-    private void Follow(NodeId node, ReplicationCore core, MonotonicTime now, IPartContext context)
+    // The requests of a peer complete in order, so only the first ones are checked.
+    private void CompleteDue(NodeId node, Peer peer, ReplicationCore core, MonotonicTime now, IPartContext context)
     {
-        if (!_peers.TryGetValue(node, out var peer))
-            _peers[node] = peer = new Peer();
-
-        // A target from before the oldest request matters to no caller.
-        while (peer.Targets.TryPeek(out var next) && (next.Number < _waiting.Peek().Number || HasApplied(core, next.Version)))
-            peer.CaughtUpFor = peer.Targets.Dequeue().Number;
-
-        if (peer.AskedAt is null && peer.AskedFor < _lastNumber)
+        var count = 0;
+        for (; count < peer.Waiting.Count; count++)
         {
-            (peer.AskedFor, peer.AskedAt) = (_lastNumber, now);
+            var waiter = peer.Waiting[count];
+            var isListed = waiter.Target is { } target && IsListed(core, target);
+            if (!isListed && now < waiter.Until)
+                break;
+
+            if (waiter.Target is null && peer.Question is not null)
+                unresponsive.Add(node);
+            waiter.Request.Complete(node, isBehind: !isListed, context);
+        }
+
+        peer.Waiting.RemoveRange(0, count);
+    }
+
+    private void Follow(NodeId node, Peer peer, ReplicationCore core, IPartContext context)
+    {
+        if (peer is { Question: null, Waiting: [.., { Question: null }] })
+        {
+            peer.Question = ++_lastToken;
+            peer.Waiting.ForEach(waiter => waiter.Question ??= peer.Question);
             Ask(node, peer, context);
         }
+
+        // The missing changes may wait for the peer's flush window, so they are pulled at once.
+        if (peer.Waiting is [{ Target: { } target }, ..] && AppliedOf(core, target.Replica) is var applied && applied < target.Context)
+        {
+            if (peer.PulledAt != applied)
+                context.Tell(Part.Heartbeat, new GossipInput.GapFound(target.Replica, node));
+            peer.PulledAt = applied;
+        }
     }
 
-    private void CompleteDue(List<NodeId> up, MonotonicTime now, IPartContext context)
+    // A peer that is suspect, down or stopping is no longer waited for.
+    private void Drop(NodeId node, IPartContext context)
     {
-        while (_waiting.TryPeek(out var next))
-        {
-            var behind = up.FindAll(node => _peers[node].CaughtUpFor < next.Number);
-            if (now < next.Until && behind.Exists(node => !IsSilent(node) && !next.Request.Step.Silent.Contains(node)))
-                return;
-
-            _waiting.Dequeue().Request.Complete(behind, context);
-        }
-
-        bool IsSilent(NodeId node) => now - _peers[node].AskedAt >= waitMax;
-    }
-
-    private void Retry(ReplicationCore core, IPartContext context)
-    {
-        foreach (var gone in _peers.Keys.Except(PeersIn(directory)).ToList())
-            _peers.Remove(gone);
-
-        foreach (var (node, peer) in _peers)
-        {
-            if (peer.AskedAt is not null)
-                Ask(node, peer, context);
-            if (_waiting.Count > 0 && peer.Targets.TryPeek(out var next) && !HasApplied(core, next.Version))
-                context.Tell(Part.Heartbeat, new GossipInput.GapFound(next.Version.Replica, node));
-        }
+        _peers.Remove(node, out var peer);
+        unresponsive.Remove(node);
+        peer!.Waiting.ForEach(waiter => waiter.Request.Complete(node, isBehind: false, context));
     }
 
     private void Ask(NodeId node, Peer peer, IPartContext context) =>
-        HandoverPeers.Send(node, new HandoverMessage.Offer(firstToken + peer.AskedFor, shard, Until: default, []), context);
+        HandoverPeers.Send(node, new HandoverMessage.Offer(peer.Question!.Value, shard, Until: default, []), context);
 
     /// <summary>The timer for retries and timeouts. It runs only while there is work.</summary>
     internal sealed class Tick;
 
     private sealed class Peer
     {
-        /// <summary>The number of the latest request when the peer was last asked.</summary>
-        public ulong AskedFor { get; set; }
+        public List<Waiter> Waiting { get; } = [];
 
-        /// <summary>When that question was first sent; null once it is answered.</summary>
-        public MonotonicTime? AskedAt { get; set; }
+        /// <summary>The token of the unanswered question, if there is one.</summary>
+        public ulong? Question { get; set; }
 
-        /// <summary>The answers that this shard has yet to reach, each with the latest request that it serves.</summary>
-        public Queue<(ulong Number, ReplicaContext Version)> Targets { get; } = [];
+        /// <summary>The context at which this shard has last pulled, since the latest answer or retry.</summary>
+        public ulong? PulledAt { get; set; }
+    }
 
-        /// <summary>No waiting request up to this number needs more from the peer.</summary>
-        public ulong CaughtUpFor { get; set; }
+    private sealed class Waiter(CatchUpRequest request, MonotonicTime until)
+    {
+        public CatchUpRequest Request => request;
+
+        public MonotonicTime Until { get; set; } = until;
+
+        /// <summary>The token of the first question that was sent after the request began.</summary>
+        public ulong? Question { get; set; }
+
+        /// <summary>The answer to that question.</summary>
+        public ReplicaContext? Target { get; set; }
     }
 }

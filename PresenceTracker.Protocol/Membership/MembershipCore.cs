@@ -52,6 +52,8 @@ public sealed class MembershipCore
     /// <summary>All other known nodes, including the removed ones, in address order.</summary>
     public IReadOnlyList<MemberView> Members => _state.Members.Views();
 
+    internal bool HasMemberAt(string address) => _state.Members.FindLive(address) is not null;
+
     /// <summary>Handles one input and appends its effects to the list.</summary>
     /// <exception cref="InvalidOperationException"><see cref="MembershipInput.Started"/> did not come first, or came twice.</exception>
     /// <exception cref="ArgumentException">A seed or an epoch is outside its limits; nothing was changed.</exception>

@@ -32,6 +32,8 @@ public sealed class NodeDirectory(NodeId self)
 
     public bool Knows(NodeId node) => _nodes.ContainsKey(node);
 
+    internal bool IsUp(NodeId node) => _nodes.TryGetValue(node, out var entry) && entry.State == MemberState.Up;
+
     internal bool HasWithdrawn(NodeId node) => _nodes.TryGetValue(node, out var entry) && entry.Record.HasWithdrawn;
 
     public bool Knows(string address) => Nodes.Any(node => node.Record.Node.Address == address);

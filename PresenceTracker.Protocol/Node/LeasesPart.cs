@@ -16,6 +16,8 @@ namespace PresenceTracker.Protocol.Node;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount, Func<string> nextRef)
 {
+    private const uint FirstReleaseWithLeaseClock = 13;
+
     private readonly LeaseCore _core = new(options, self.Incarnation.ProcessId);
     private readonly List<LeaseEffect> _effects = [];
     private readonly LookupTable<ulong, OnCompleted> _callbacks = new();
@@ -27,6 +29,8 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     private delegate void Responder(ImmutableArray<TrackResult> results);
 
     private delegate void OnCompleted(LeaseOutcome outcome, ImmutableArray<TrackResult> results);
+
+    internal LeaseClock Clock { get; init; } = new();
 
     public void Receive(object message, IPartContext context)
     {
@@ -48,11 +52,11 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
             case ForwardedStep step:
                 Forward(step, context);
                 break;
-            case CatchUpRequest catchUp:
-                catchUp.Begin(_haveShardsStarted ? shardCount : 0, options.AnswerWait, context);
+            case CatchUpRequest.Wait wait:
+                wait.Step.Request.Await(wait, _haveShardsStarted ? shardCount : 0, options.AnswerWait, context);
                 break;
-            case CatchUpRequest.ShardCompleted(var catchUp, var behind):
-                catchUp.OnShardCompleted(behind);
+            case CatchUpRequest.ShardCompleted(var catchUp, var peer, var isBehind):
+                catchUp.OnShardCompleted(peer, isBehind);
                 break;
             case ShardResult served:
                 OnShardResult(served, context);
@@ -73,19 +77,22 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     private static ImmutableArray<LeaseInput> InputsOf(MembershipEffect effect) =>
         effect switch
         {
-            MembershipEffect.NodeLive(var record) => [new LeaseInput.PeerUp(record.Node)],
+            MembershipEffect.NodeLive(var record) => [PeerUp(record)],
             MembershipEffect.NodeDown(var peer) => [new LeaseInput.PeerGone(peer)],
             MembershipEffect.NodeRemoved(var peer, _) => [new LeaseInput.PeerGone(peer, MayReturn: false)],
-            MembershipEffect.NodeRenamed(var old, var record) => [new LeaseInput.PeerGone(old), new LeaseInput.PeerUp(record.Node)],
+            MembershipEffect.NodeRenamed(var old, var record) => [new LeaseInput.PeerGone(old), PeerUp(record)],
             _ => [],
         };
+
+    private static LeaseInput.PeerUp PeerUp(NodeRecord record) =>
+        new(record.Node) { IsOlder = record.Release < FirstReleaseWithLeaseClock };
 
     private void PassToShard(NodeId from, HandoverMessage message, IPartContext context)
     {
         if (message.Shard >= shardCount || (message is HandoverMessage.Offer offer && !offer.Leases.All(IsLeaseOfShard)))
             context.Execute(new LeaseEffect.ReportViolation(LeaseViolation.MalformedRequest, from));
         else if (_haveShardsStarted)
-            context.Tell(Part.Shard0 + message.Shard, new HandoverMessageReceived(from, message, nextRef));
+            context.Tell(Part.Shard0 + message.Shard, new HandoverMessageReceived(from, message));
         else if (message is HandoverMessage.Offer { Leases: [] } question)
             context.Execute(new LeaseEffect.SendMessage(from, PeerCatchUp.EmptyAnswer(question, self, context.Now)));
 
@@ -102,7 +109,9 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 
     private void Handle(LeaseInput input, IPartContext context)
     {
-        _core.Handle(input, context.Now, _effects);
+        if (input is LeaseInput.MessageReceived(var from, var message))
+            Clock.Observe(_core.ClockIn(from, message));
+        _core.Handle(input, Clock.Next(), _effects);
         if (_isExecuting)
         {
             // Re-entrant call: the callback for a response has made another request. The loop below executes the new effects after the
@@ -140,12 +149,9 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                 _callbacks.Remove(completed.Number, out var onCompleted);
                 onCompleted!(completed.Outcome, completed.Results);
                 break;
-            case LeaseEffect.ForgetEnds(var ends): // Shards remember ended leases for holders that missed the end. These were renewed.
-                foreach (var end in ends)
-                {
-                    context.Tell(Part.Shard0 + StableHash.ShardOf(end.Id.Topic, shardCount), new ReplicationInput.EndedLeaseRenewed(end));
-                }
-
+            case LeaseEffect.HolderResponded(var holder):
+                for (var shard = 0; shard < shardCount; shard++)
+                    context.Tell(Part.Shard0 + shard, new ReplicationInput.HolderResponded(holder));
                 break;
             default:
                 context.Execute(effect);
@@ -224,7 +230,10 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     }
 
     private void Serve(NodeId from, HolderCall call, Responder respond, IPartContext context) =>
-        Serve(new IncomingRequest(from, call.ToOperations(nextRef), respond) { Call = call }, context);
+        Serve(
+            new IncomingRequest(from, call.ToOperations(nextRef, isLocal: from.Address == self.Address), respond) { Call = call },
+            context
+        );
 
     private void Serve(IncomingRequest request, IPartContext context)
     {
@@ -266,7 +275,8 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         else if (request.Call is { Action: HolderAction.Disconnect or HolderAction.Remove } call)
         {
             // Disconnect only after all shards have answered. Otherwise each connection would be notified of its own leave.
-            context.Execute(new OwnersDisconnected(call));
+            var ended = call.Ids.Where((_, index) => request.Results[index].Status != TrackStatus.AlreadyTracked);
+            context.Execute(new OwnersDisconnected(call with { Ids = [.. ended] }));
         }
 
         request.Respond(request.Fault is null ? [.. request.Results] : default);

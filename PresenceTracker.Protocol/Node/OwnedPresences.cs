@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using System.Text;
+using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Node;
 
@@ -55,13 +56,14 @@ internal sealed class OwnedPresences(int shardCount)
     }
 
     /// <summary>Replaces the presence with its new version, if it is still stored.</summary>
-    public void Update(Presence presence)
+    /// <param name="lease">Null for other owners.</param>
+    public void Update(Presence presence, HeldLease? lease)
     {
         var slot = FindSlot(KeyOf(presence));
         switch (Find(slot, (presence.Topic, presence.Key)))
         {
             case OwnedPresence owned:
-                owned.Presence = presence;
+                (owned.Presence, owned.Lease) = (presence, lease);
                 break;
             case { } stored:
                 Store(slot, stored, presence);
@@ -223,9 +225,9 @@ internal sealed class OwnedPresence(Presence presence, object? actor)
     /// <summary>The owner is gone, and the shard has been told to end the presence.</summary>
     public bool IsEnding { get; set; }
 
-    /// <inheritdoc cref="Replication.ReplayedPresence.IsInherited"/>
+    /// <inheritdoc cref="ReplayedPresence.IsInherited"/>
     public bool IsInherited { get; set; }
 
-    /// <summary>When the lease was last renewed, by the clock of this node.</summary>
-    public MonotonicTime RenewedAt { get; set; }
+    /// <summary>Null if the owner is not a lease.</summary>
+    public HeldLease? Lease { get; set; }
 }

@@ -42,7 +42,7 @@ public sealed class OwnersPart(int shardCount)
 
                 // On a stalled node, a renewal may have arrived in time and still be unread.
                 var readUntil = _readDelay.ReadUntil(context.Now);
-                End(_leases.TakeExpired(readUntil), id => new WriteOperation.Expire(id, _owned.Get(id).RenewedAt), context);
+                End(_leases.TakeExpired(readUntil), id => new WriteOperation.Expire(id, _owned.Get(id).Lease!.RenewedAt), context);
                 ScheduleLeases(context);
                 break;
             case OwnerMessage.Stalled(var delay):
@@ -81,48 +81,44 @@ public sealed class OwnersPart(int shardCount)
                 context.Watch(actor);
                 _owned.Put(presence, actor);
                 break;
-            case WriteOperation.Track track when result.Presence is { } presence:
-                Put(presence, track.Lease, result.RenewedAt, now);
+            case WriteOperation.Track or WriteOperation.Renew when result is { Presence: { } presence, Lease: { } lease }:
+                Renew(presence, lease, startsAt: now);
                 break;
-            case WriteOperation.Renew renew when result.Presence is { } presence:
-                Put(presence, renew.Lease, result.RenewedAt, now);
+            case WriteOperation.TakeOver when result is { Presence: { } presence, Lease: { } lease }:
+                Renew(presence, lease, startsAt: lease.RenewedAt).IsInherited = true;
                 break;
-            case WriteOperation.TakeOver { Lease.Duration: var duration } when result.Presence is { } presence:
-                Put(presence, duration, result.RenewedAt, startsAt: result.RenewedAt);
-                _owned.Get(operation.Id).IsInherited = true;
+            case WriteOperation.Track when result.Presence is { } presence:
+                // A track call proves that the connection is open, so clear any earlier disconnected state.
+                _owned.Put(presence);
                 break;
-            case WriteOperation.Update
-            or WriteOperation.Refresh
-            or WriteOperation.SetInvisible when result is { Result.Status: TrackStatus.Updated, Presence: { } presence }:
-                _owned.Update(presence);
+            case WriteOperation.Update or WriteOperation.Refresh or WriteOperation.SetInvisible or WriteOperation.Reclaim:
+                // A write that changes nothing still has a later stamp.
+                if (result is { Presence: { } current } and ({ Result.Status: TrackStatus.Updated } or { Lease: not null }))
+                    _owned.Update(current, result.Lease);
                 break;
-            case WriteOperation.Untrack or WriteOperation.EndLease: // These always end the presence. The next four can leave it listed.
+            case WriteOperation.Untrack: // It always ends the presence. The next four can leave it listed.
             case WriteOperation.Disconnect
             or WriteOperation.Expire
-            or WriteOperation.EndLeaseAgain
+            or WriteOperation.EndLease
             or WriteOperation.Release when result.Presence is null:
                 Remove(operation.Id, context);
                 break;
         }
     }
 
-    /// <param name="lease">How long the lease lasts from <paramref name="startsAt"/>; zero for a connection.</param>
-    /// <param name="renewedAt">When the shard renewed the lease. The request to expire the lease names this time.</param>
-    private void Put(Presence presence, TimeSpan lease, MonotonicTime renewedAt, MonotonicTime startsAt)
+    /// <param name="startsAt">When the lease's duration begins, unless the shard has a later renewal than this write.</param>
+    private OwnedPresence Renew(Presence presence, HeldLease lease, MonotonicTime startsAt)
     {
-        if (lease == TimeSpan.Zero)
+        var owned = _owned.Put(presence, actor: null);
+        if (owned.Lease?.Stamps.Renewal != lease.Stamps.Renewal)
         {
-            // A track call proves that the connection is open, so clear any earlier disconnected state.
-            _owned.Put(presence);
-            return;
+            // This class may have asked to end the lease before it learned of the renewal. The shard knows of it, and ignores that request.
+            owned.IsEnding = false;
+            _leases.Set(owned, startsAt + lease.Duration);
         }
 
-        var owned = _owned.Put(presence, actor: null);
-
-        // This class may have asked to end the lease before it learned of the renewal. The shard knows of it, and ignores that request.
-        owned.IsEnding = false;
-        owned.RenewedAt = renewedAt;
-        _leases.Set(owned, startsAt + lease);
+        owned.Lease = lease;
+        return owned;
     }
 
     private void Remove(PresenceId id, IPartContext context)
@@ -150,9 +146,9 @@ public sealed class OwnersPart(int shardCount)
 
         foreach (var (batch, isLast) in Batches(byIsEnding[false]))
         {
-            var presences = batch.Select(owned => new ReplayedPresence(owned.Presence, owned.RenewedAt, owned.IsDisconnected)
+            var presences = batch.Select(owned => new ReplayedPresence(owned.Presence, owned.IsDisconnected)
             {
-                Lease = (owned.Deadline?.At - owned.RenewedAt) ?? TimeSpan.Zero,
+                Lease = owned.Lease,
                 IsInherited = owned.IsInherited,
             });
             context.Tell(Part.Shard0 + shard, new ReplicationInput.Replayed(epoch, [.. presences], isLast));

@@ -32,6 +32,11 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     private object? _currentMessage;
     private bool _isHandling;
 
+    internal LeaseClock Clock { get; init; } = new();
+
+    /// <summary>Returns a ref (unique version id) that no presence has yet. Only a shard whose leases meet other nodes needs it.</summary>
+    internal Func<string> NextRef { get; init; } = () => throw new InvariantViolationException("The shard has no source of refs.");
+
     /// <summary>The core of the current epoch; null before the first epoch, and once the shard stays down.</summary>
     internal ReplicationCore? Core { get; private set; }
 
@@ -52,7 +57,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         }
 
         _effects.Clear();
-        Core = new ReplicationCore(options, identity.BeginEpoch(), published());
+        Core = new ReplicationCore(options, identity.BeginEpoch(), published(), Clock);
         _handover?.BeginEpoch(Core);
         _catchUp?.BeginEpoch();
         Handle(new ReplicationInput.Started(), context);
@@ -101,13 +106,13 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 ReportDepartures(requested, context);
                 break;
             case LeaseHandoverRequested requested:
-                _handover ??= new LeaseHandover(requested, Core!, WriteNow);
+                _handover ??= new LeaseHandover(requested, Core!, Clock, WriteNow);
                 _handover.Receive(message, context);
                 break;
-            case HandoverMessageReceived(var from, HandoverMessage.Offer offer, var nextRef):
-                AddToBatch(new OfferRequest(from, offer, isStopping: _handover is not null, nextRef, () => Core!), context);
+            case HandoverMessageReceived(var from, HandoverMessage.Offer offer):
+                AddToBatch(new OfferRequest(from, offer, isStopping: _handover is not null, NextRef, () => Core!), context);
                 break;
-            case HandoverMessageReceived(var from, HandoverMessage.ProgressRequest(var replica), _):
+            case HandoverMessageReceived(var from, HandoverMessage.ProgressRequest(var replica)):
                 HandoverPeers.Send(from, new HandoverMessage.Progress(replica, Core!.Set.PositionOf(replica)?.Context ?? 0), context);
                 break;
             case HandoverMessageReceived or RelayedStep or LeaseHandover.Tick or PeerCatchUp.Tick:
@@ -116,11 +121,13 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 break;
             case CatchUpRequest request:
                 _currentMessage = null; // The catch-up keeps the request across a crash.
-                _catchUp ??= new PeerCatchUp(identity.Shard, request.Step.Directory, request.WaitMax, ~identity.Node.Incarnation.ProcessId);
+                _catchUp ??= new PeerCatchUp(
+                    identity.Shard,
+                    request.Unresponsive,
+                    request.AnswerWait,
+                    ~identity.Node.Incarnation.ProcessId
+                );
                 _catchUp.Receive(message, Core!, context);
-                break;
-            case LeaseInput.ResendLeaseEnds:
-                context.Tell(Part.Leases, message);
                 break;
             default:
                 throw InvariantViolationException.UnknownMessage(this, message);
@@ -205,9 +212,9 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 requested.Complete(0); // Other nodes no longer list the presences of a shard that stays down.
                 break;
             case CatchUpRequest catchUp:
-                catchUp.Complete([], context);
+                catchUp.Peers.ForEach(peer => catchUp.Complete(peer, isBehind: false, context));
                 break;
-            case HandoverMessageReceived(var from, HandoverMessage.Offer offer, _) when fault is RequestFault.StaysDown:
+            case HandoverMessageReceived(var from, HandoverMessage.Offer offer) when fault is RequestFault.StaysDown:
                 HandoverPeers.Send(from, PeerCatchUp.EmptyAnswer(offer, identity.Node, context.Now) with { IsStopping = true }, context);
                 break;
             case DeparturesRequested:
@@ -285,8 +292,11 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
             case ReplicationEffect.EndedAutomatically(var id):
                 _requests.RecordEnded(id);
                 break;
-            case ReplicationEffect.ResendLeaseEnds(var holder, var ends) { After.Ticks: > 0 } later:
-                context.Schedule(new LeaseInput.ResendLeaseEnds(holder, ends), later.After);
+            case ReplicationEffect.ReclaimLeases(var ids):
+                context.Tell(
+                    Part.Shard0 + identity.Shard,
+                    new ShardRequest([.. ids.Select(id => new WriteOperation.Reclaim(id, NextRef()))])
+                );
                 break;
             case ReplicationEffect.ResendLeaseEnds(var holder, var ends):
                 context.Tell(Part.Leases, new LeaseInput.ResendLeaseEnds(holder, ends));

@@ -92,7 +92,7 @@ internal sealed class ShardRequests
     /// <summary>Records that the shard no longer lists the presence, as if a caller had untracked it.</summary>
     public void RecordEnded(PresenceId id)
     {
-        var result = new WriteResult(new TrackResult(TrackStatus.Untracked, null), null, default);
+        var result = new WriteResult(new TrackResult(TrackStatus.Untracked, null), null);
         _changes.Add(new OwnerChange([new WriteOperation.Untrack(id, RemovalCause.Untracked)], [result]));
     }
 

@@ -1,5 +1,4 @@
 using PresenceTracker.Protocol.Leases;
-using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Node;
@@ -30,14 +29,13 @@ public abstract record WriteStep
             calls.ToImmutableArray() is { IsEmpty: false } all ? new AtHolders(all, holderCall) : null;
     }
 
-    /// <summary>A step that waits until this node lists what its peers have acknowledged. See <see cref="PeerCatchUp"/>.</summary>
-    /// <param name="Topics">Null for all topics.</param>
-    internal sealed record CatchUp(NodeDirectory Directory, IEnumerable<string>? Topics) : WriteStep
+    /// <summary>A step that waits until a catch-up is done with at least one more peer. See <see cref="PeerCatchUp"/>.</summary>
+    internal sealed record CatchUp(CatchUpRequest Request) : WriteStep
     {
-        /// <summary>The peers not to wait for, because they have not answered an earlier step.</summary>
-        public SortedSet<NodeId> Silent { get; } = [];
+        /// <summary>The peers whose acknowledged writes this node now lists.</summary>
+        public List<NodeId> Reached { get; } = [];
 
-        /// <summary>The result: the peers that this node has not caught up with in time.</summary>
-        public SortedSet<NodeId> Behind { get; } = [];
+        /// <summary>The peers that this node has not caught up with in time.</summary>
+        public List<NodeId> Behind { get; } = [];
     }
 }

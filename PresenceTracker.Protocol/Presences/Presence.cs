@@ -19,9 +19,10 @@ public sealed class Presence
     private const int StampFlag = 1;
     private const int AttemptFlag = 2;
 
-    // Layout: ref, owner, [int term or marker], [LoginStamp], [Attempt], meta. Text is UTF-8. A positive int is the Term of a lease. A
-    // lease has no login, so a negative int can be the marker: the negated flags above. There may be millions of presences, so each has one
-    // array of its own: three objects would take twice the memory, and a field for the rare term would cost every presence 8 bytes.
+    // Layout: ref, owner, [int term or marker], [Stamps], [LoginStamp], [Attempt], meta. Text is UTF-8. A positive int is the Term of a
+    // lease, which has Stamps. A lease has no login, so a negative int can be the marker: the negated flags above. There may be millions of
+    // presences, so each has one array of its own: three objects would take twice the memory, and a field for the rare term would cost
+    // every presence 8 bytes.
     private readonly byte[] _text;
     private readonly int _leaveGraceMilliseconds;
     private readonly uint _sinceUnixSeconds;
@@ -79,7 +80,7 @@ public sealed class Presence
         _leaveGraceMilliseconds = checked((int)leaveGrace.TotalMilliseconds);
         _refBytesAndTermFlag = checked((short)(term == 0 ? refBytes : ~refBytes));
         _ownerBytesAndInvisibleFlag = checked((short)ownerBytes);
-        _text = new byte[TermStart + TermBytes + meta.Utf8.Length];
+        _text = new byte[TermStart + TermBytes + (term > 0 ? LeaseStamps.Bytes : 0) + meta.Utf8.Length];
         if (term != 0)
             BinaryPrimitives.WriteInt32LittleEndian(_text.AsSpan(TermStart), term);
         meta.Utf8.Span.CopyTo(_text.AsSpan(MetaStart));
@@ -201,9 +202,20 @@ public sealed class Presence
     [EditorBrowsable(EditorBrowsableState.Never)]
     public PresenceId Id => new(Topic, Key, Owner);
 
+    /// <summary>For a lease, its holder's stamps when it wrote this version. Later writes that changed nothing are not included.</summary>
+    internal LeaseStamps Stamps
+    {
+        get => Term > 0 ? LeaseStamps.Read(_text.AsSpan(TermStart + sizeof(int))) : default;
+        init
+        {
+            if (Term > 0)
+                value.Write(_text.AsSpan(TermStart + sizeof(int)));
+        }
+    }
+
     /// <summary>An upper bound of the bytes that this presence takes in a message.</summary>
     internal int EncodedBytesMax =>
-        EncodedOverheadBytes + Utf8Length(Topic) + Utf8Length(Key) + _text.Length - (Has(AttemptFlag) ? 0 : TermBytes);
+        EncodedOverheadBytes + Utf8Length(Topic) + Utf8Length(Key) + _text.Length - (Has(AttemptFlag) || Term > 0 ? 0 : TermBytes);
 
     private int RefBytes => _refBytesAndTermFlag < 0 ? ~_refBytesAndTermFlag : _refBytesAndTermFlag;
 
@@ -215,7 +227,9 @@ public sealed class Presence
 
     private int TermStart => RefBytes + OwnerBytes;
 
-    private int MetaStart => TermStart + TermBytes + (Has(StampFlag) ? sizeof(long) : 0) + (Has(AttemptFlag) ? ClientAttempt.Bytes : 0);
+    private int LoginBytes => (Has(StampFlag) ? sizeof(long) : 0) + (Has(AttemptFlag) ? ClientAttempt.Bytes : 0);
+
+    private int MetaStart => TermStart + TermBytes + (Term > 0 ? LeaseStamps.Bytes : LoginBytes);
 
     /// <summary>Returns whether <paramref name="owner"/> equals <see cref="Owner"/>.</summary>
     public bool IsOwnedBy(string owner) =>

@@ -1,4 +1,3 @@
-using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.Membership.FailureDetection;
 
 namespace PresenceTracker.Protocol.Replication;
@@ -12,7 +11,8 @@ namespace PresenceTracker.Protocol.Replication;
 /// - Attempts: a client that has an ID numbers its connections (attempts), and only the latest is listed.
 /// - Arrivals: a join replaces the key's held presences, and those on a departed (suspect, down or gone) node. While that node's users keep
 ///   arriving elsewhere, its <see cref="DepartureHold"/> extends the leave grace of the rest.
-/// - Leases (<c>Term</c> above 0): presences that a program renews through any node. Each node ends its copy once it lists a newer one.
+/// - Leases (<c>Term</c> above 0): presences that a program renews through any node. A node ends its copy once it lists a newer one,
+///   unless that lacks one of its writes.
 /// </summary>
 /// <param name="self">Identifies the presences that this run of the local shard writes.</param>
 /// <param name="version">The initial version of the topic views.</param>
@@ -39,8 +39,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
     public ulong Version => _readable.Version;
 
-    /// <summary>Null unless the node is stopping. It can keep a local lease listed beside a newer copy.</summary>
-    public LeaseHandover? Handover { get; set; }
+    /// <summary>Without one, the local copy of a lease always yields to a newer one.</summary>
+    public ILeaseHolder? Holder { get; set; }
 
     public Arrivals Arrivals { get; } = new();
 
@@ -352,8 +352,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     }
 
     /// <summary>
-    /// Runs after <paramref name="presence"/> is listed, and handles the older copies of its lease. A local one is untracked. A remote one
-    /// is left to its node to end, unless it is held: that node will not end it, so it leaves immediately.
+    /// Runs after <paramref name="presence"/> is listed, and handles the older copies of its lease. A local one is untracked, unless
+    /// <see cref="Holder"/> keeps it. A remote one is left to its node to end, unless it is held: that node will not end it, so it leaves
+    /// immediately.
     /// </summary>
     /// <remarks>If the newest presence is invisible, the reason is not <see cref="LeaveReason.Replaced"/>, which would reveal it.</remarks>
     private void ResolveLeaseConflict(Presence presence)
@@ -373,7 +374,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
             if (present.Replica == self)
             {
-                isOwnOlder = Handover?.Keeps(present, newest, isNew: present == presence) != true;
+                isOwnOlder = Holder?.Keeps(present, newest, isNew: present == presence) != true;
             }
             else if (_holds.Remove(present) is { } heldFor)
             {

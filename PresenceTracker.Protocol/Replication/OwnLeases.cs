@@ -1,117 +1,178 @@
+using PresenceTracker.Protocol.Bans;
 using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.Leases;
 
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Applies a shard's writes to leases: presences that expire unless they are renewed. The node that wrote a lease is its <em>holder</em>. A
-/// new holder gives the lease a higher <em>term</em> (a counter), and if several nodes hold it, the highest term wins. <c>_renewals</c>
-/// covers the leases held here. <c>_ended</c> covers those that were ended through this node, whichever node holds them: an unreachable
-/// holder misses the end, so it is resent when that holder or its lease reappears.
+/// Applies the writes to a shard's leases: presences that expire unless they are renewed. The node that wrote a lease is its
+/// <em>holder</em>. Each write gets a stamp from the <see cref="LeaseClock"/>, and changes only the parts that have an earlier one.
 /// </summary>
-internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, ReplicationOptions options)
+/// <remarks>
+/// If several nodes hold a lease, the highest <em>term</em> (a counter) wins. A holder yields only to a copy that has all its writes.
+/// Otherwise it <em>reclaims</em> the lease: it takes the other copy's later writes, and the next term.
+/// </remarks>
+internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, RepeatedEnds ends, LeaseClock clock) : ILeaseHolder
 {
     // Keeps a lease that is tracked just before a withdrawal listed until its offer has arrived.
     private static readonly TimeSpan ProvisionalGrace = TimeSpan.FromSeconds(1);
 
-    // Two offers of one renewal can differ by a message's delay. A caller's next renewal follows an unrelayed write by at least 0.5 s.
-    private static readonly TimeSpan OfferClockError = TimeSpan.FromMilliseconds(250);
+    // An end that takes longer has missed its holder at first.
+    private static readonly TimeSpan LateEnd = TimeSpan.FromSeconds(1);
 
-    // The call that ends a lease catches up with the peers for up to 1 s, and then ends what it finds. If a resent end came first, that
-    // call would report that there was no lease.
-    private static readonly TimeSpan EndCallTime = TimeSpan.FromSeconds(1.5);
+    private static readonly TrackResult NotTracked = new(TrackStatus.NotTracked, null);
 
-    private readonly LookupTable<PresenceId, (MonotonicTime At, TimeSpan Duration)> _renewals = new();
-    private readonly EndedLeases _ended = new(options.EndedLeasesMax, options.EndedLeasesKeptFor);
+    private readonly LookupTable<PresenceId, HeldLease> _held = new();
     private readonly LookupTable<PresenceId, bool> _inherited = new();
+    private readonly List<PresenceId> _contested = [];
 
-    // Other nodes' copies of the leases that have expired in this batch.
-    private readonly List<Presence> _outlived = [];
-    private int _forgotten;
+    /// <summary>Null unless the node is stopping.</summary>
+    public LeaseHandover? Handover { get; set; }
 
     /// <summary>The local leases that stopping nodes have handed over to this one.</summary>
     public IEnumerable<PresenceId> Inherited => _inherited.Count == 0 ? [] : set.LocalLeases.Where(_inherited.Contains);
 
-    /// <summary>When the local lease was tracked or renewed last; 0 if there is none.</summary>
-    public MonotonicTime RenewedAt(PresenceId id) => RenewalOf(id).At;
+    /// <returns>Null if this node does not hold the lease.</returns>
+    public HeldLease? Find(PresenceId id) => _held.TryGet(id, out var held) ? held : null;
 
-    /// <remarks>The time is negative if the lease was handed over, and last renewed before this node's clock began.</remarks>
-    public (MonotonicTime At, TimeSpan Duration) RenewalOf(PresenceId id) => _renewals.TryGet(id, out var renewal) ? renewal : default;
+    public LeaseStamps StampsOf(PresenceId id) => Find(id)?.Stamps ?? default;
+
+    public bool Keeps(Presence own, Presence newer, bool isNew)
+    {
+        var hasLaterWrite = Lacks(newer.Stamps, StampsOf(own.Id));
+
+        // A stopping node does not reclaim a lease that is moving. Its offer carries the writes instead.
+        if (Handover?.IsMoving(own.Id, isNew) == true)
+            return hasLaterWrite || Handover.Keeps(own, newer);
+        if (hasLaterWrite)
+            _contested.Add(own.Id);
+        return hasLaterWrite;
+    }
 
     public void Forget(PresenceId id)
     {
-        if (_renewals.Remove(id))
+        if (_held.Remove(id))
             _inherited.Remove(id);
     }
 
     /// <inheritdoc cref="PostponedWrites.TryAdd"/>
     public TrackResult? TryPostpone(WriteOperation operation, MonotonicTime now)
     {
-        if (set.Listing.Handover is not { } handover || !HasEffect(operation, now))
+        if (Handover is null || !HasEffect(operation))
             return null;
 
-        // The end is remembered now, or it would seem later than the caller's next track.
-        var end = operation as WriteOperation.EndLease;
-        var expected = handover.Postponed.TryAdd(end is null ? operation : UntrackOf(end), set.GetLocal(operation.Id));
-        if (expected is not null && end is not null)
-            Remember(new LeaseEnd(end.Id, now));
+        // The write keeps its place in the order, however long it waits.
+        var stamped = operation with { NotAfter = StampOf(operation) };
+        var expected = Handover.Postponed.TryAdd(stamped, set.GetLocal(operation.Id));
+        if (expected is not null && operation is WriteOperation.EndLease)
+            ends.Remember(new LeaseEnd(operation.Id, stamped.NotAfter), now);
         return expected;
     }
 
     public TrackResult Track(WriteOperation.Track track, MonotonicTime now)
     {
-        _renewals[track.Id] = (now, track.Lease);
-        if (set.GetLocal(track.Id) is null)
+        var stamp = StampOf(track);
+        if (set.GetLocal(track.Id) is not null)
+            return TrackAgain(track, stamp, now);
+
+        // A takeover has waited for a silent holder, and an end that began in the meantime follows it.
+        var endedAt = ends.After(track.Id, renewal: default, now)?.At ?? default;
+        if (endedAt > stamp)
+            return new TrackResult(TrackStatus.Tracked, track.Ref);
+
+        // The default visibility is no write, so it must not show a user whom an unknown copy hides.
+        var (term, stamps) = (set.NextTerm(track.Id), new LeaseStamps(stamp, stamp, track.IsInvisible is null ? endedAt : stamp));
+        if (track.Predecessor is { Copy: var copy } predecessor)
         {
-            // If this lease was ended here earlier, keep remembering that: a partitioned node may still hold it under an older term.
-            var term = set.NextTerm(track.Id);
-            if (set.Listing.Handover?.Covers(track.Id) == true)
-                (track, term) = AsProvisional(track, term, now);
-            _ended.TrackedAgain(track.Id, term);
-            return set.Track(track, term);
+            // A lease whose holder has missed its end passes nothing on, and a change of visibility does not bring it back.
+            if (!copy.Stamps.IsKnown || copy.Stamps.Renewal >= endedAt)
+                (track, stamps) = Inherit(track, stamps, copy, predecessor.SuppliesMeta);
+            else if (predecessor.SuppliesMeta)
+                return NotTracked;
         }
 
-        return set.Track(track);
+        if (Handover?.Covers(track.Id) == true)
+            (track, term, stamps) = AsProvisional(track, term, stamps, now);
+        _held[track.Id] = new HeldLease(now, track.Lease, stamps);
+        return set.Track(track, term);
     }
 
     public TrackResult Renew(WriteOperation.Renew renew, MonotonicTime now)
     {
-        if (set.GetLocal(renew.Id) is not { } own || !HasEffect(renew, now))
-            return new TrackResult(TrackStatus.NotTracked, null);
+        if (set.GetLocal(renew.Id) is not { } own || !HasEffect(renew))
+            return NotTracked;
 
         var (meta, isUpdate) = (renew.Meta ?? own.Meta, renew.Meta is not null);
         var track = new WriteOperation.Track(renew.Id, renew.Ref, meta, own.LeaveGrace, isUpdate, renew.Lease, renew.Since)
         {
             IsInvisible = renew.IsInvisible,
         };
-        return Track(track, now);
+        return TrackAgain(track, StampOf(renew), now);
+    }
+
+    /// <summary>Updates a presence of any owner.</summary>
+    public TrackResult Update(WriteOperation.Update update)
+    {
+        if (_held.Count > 0 && set.GetLocal(update.Id) is { Term: > 0 } own && (update.ExpectedRef ?? own.Ref) == own.Ref)
+        {
+            var (held, stamp) = (Find(update.Id)!, StampOf(update));
+            if (stamp < held.Stamps.Meta)
+                return new TrackResult(TrackStatus.Unchanged, own.Ref);
+            _held[update.Id] = held with { Stamps = held.Stamps with { Meta = stamp } };
+        }
+
+        return set.Update(update.Id, update.Ref, update.Meta, update.ExpectedRef);
+    }
+
+    /// <summary>Rewrites the local copy with the next term and the other copies' later writes. Their holders then decide again.</summary>
+    public TrackResult Reclaim(WriteOperation.Reclaim reclaim)
+    {
+        var id = reclaim.Id;
+        if (set.GetLocal(id) is not { } own || set.Listing.NewestOf(id) == own || Handover?.IsMoving(id, isNew: false) == true)
+            return NotTracked;
+
+        var content = LeaseContent.Of(own, StampsOf(id));
+        foreach (var copy in set.Listing.WithId(id))
+            content = content.Merge(LeaseContent.Of(copy, copy.Stamps));
+        _held[id] = Find(id)! with { Stamps = content.Stamps };
+        return set.Rewrite(own, content.LooksLike(own) ? own.Ref : reclaim.Ref, content, set.NextTerm(id));
     }
 
     public TrackResult TakeOver(WriteOperation.TakeOver takeOver, MonotonicTime now)
     {
         var (id, lease) = (takeOver.Id, takeOver.Lease);
         var renewedAt = new MonotonicTime(Math.Min(lease.ExpiresAt.Ticks - lease.Duration.Ticks, now.Ticks));
-        var earlier = set.GetLocal(id);
+        clock.Observe(lease.Stamps.Latest);
+        var stamps = lease.Stamps.IsKnown ? lease.Stamps : LeaseStamps.All(clock.Next() + (renewedAt - now));
+        var (earlier, newest) = (set.GetLocal(id), set.Listing.NewestOf(id));
 
         // An expired lease still replaces the copy of an earlier offer, which would otherwise outlast the last renewal.
-        var hasEnded = (lease.ExpiresAt <= now && earlier is null) || _ended.EndOf(id, lease.Term, now)?.At > renewedAt;
-        var hasNewerHolder = set.Listing.NewestOf(id)?.Term > lease.Term;
-        var isRenewedSince = earlier?.Term == lease.Term && RenewedAt(id) - renewedAt > OfferClockError;
-        if (now > takeOver.Until || hasEnded || hasNewerHolder || isRenewedSince)
-            return new TrackResult(TrackStatus.NotTracked, null);
+        var hasEnded = (lease.ExpiresAt <= now && earlier is null) || ends.After(id, clock.Rebase(stamps.Renewal), now) is not null;
+        var hasNewerHolder = newest?.Term > lease.Term && !Lacks(newest == earlier ? StampsOf(id) : newest.Stamps, lease.Stamps);
+        if (now > takeOver.Until || hasEnded || hasNewerHolder)
+            return NotTracked;
+
+        var (content, held) = (new LeaseContent(lease.Meta, lease.IsInvisible, lease.Since, stamps), Find(id));
+        if (earlier is not null)
+            content = content.Merge(LeaseContent.Of(earlier, held!.Stamps));
 
         // The offer can arrive before the sender's presence, so this node may not know its term, and may still have an older presence.
         var term = (int)Math.Clamp(lease.Term + 1L + lease.Retries, set.NextTerm(id), int.MaxValue);
-        _renewals[id] = (renewedAt, lease.Duration);
+        _held[id] =
+            earlier is not null && held!.Stamps.Renewal >= stamps.Renewal
+                ? held with
+                {
+                    Stamps = content.Stamps with { Renewal = held.Stamps.Renewal },
+                }
+                : new HeldLease(renewedAt, lease.Duration, content.Stamps);
         _inherited[id] = true;
-        UntrackMoved(id, CauseOfReplacement(lease.IsInvisible));
+        UntrackMoved(id, CauseOfReplacement(content.IsInvisible));
         silentOwners.OnEnded(id, now);
-        _ended.TrackedAgain(id, term);
 
         // If readers have just seen a copy leave, its successor must not join with the same ref.
         var @ref = (earlier is null ? lease.Ref : null) ?? takeOver.Ref;
-        var track = new WriteOperation.Track(id, @ref, lease.Meta, lease.LeaveGrace, OrUpdate: false, lease.Duration, lease.Since);
-        return set.Track(track with { IsInvisible = lease.IsInvisible }, term);
+        var track = new WriteOperation.Track(id, @ref, content.Meta, lease.LeaveGrace, OrUpdate: false, lease.Duration, content.Since);
+        return set.Track(track with { IsInvisible = content.IsInvisible }, term);
     }
 
     /// <returns><c>AlreadyTracked</c> if the local presence stays.</returns>
@@ -129,42 +190,37 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
     /// <summary>Ends an expired lease. Returns <c>AlreadyTracked</c> instead if it was renewed after the expiry timer was set.</summary>
     public TrackResult Expire(WriteOperation.Expire expire, MonotonicTime now)
     {
-        if (set.GetLocal(expire.Id) is { } own && !HasEffect(expire, now))
+        var id = expire.Id;
+        if (set.GetLocal(id) is { } own && !HasEffect(expire))
             return new TrackResult(TrackStatus.AlreadyTracked, own.Ref);
 
-        // A copy on another node can have missed the last renewal, and with it a shorter duration. It then ends too.
-        var result = set.Untrack(expire.Id, RemovalCause.LeaseExpired);
-        var copies = set.Replicas.ShownWith(expire.Id).ToList();
-        if (result.Status == TrackStatus.Untracked && (copies.Count > 0 || set.Listing.Handover?.HasOffered(expire.Id) == true))
-        {
-            Remember(new LeaseEnd(expire.Id, expire.RenewedAt + -OfferClockError));
-            _outlived.AddRange(copies);
-        }
-
+        // A copy on another node can have missed the last renewal, and with it a shorter duration. It then ends too. The copy of a ban
+        // must not, because its end would count as an unban.
+        var result = set.Untrack(id, RemovalCause.LeaseExpired);
+        var hasCopy = set.Replicas.HighestTermOf(id) > 0 || Handover?.HasOffered(id) == true;
+        if (result.Status == TrackStatus.Untracked && hasCopy && id.Topic != BanLease.Topic)
+            ends.RememberAndSend(new LeaseEnd(id, StampsOf(id).Renewal), now);
         return result;
     }
 
+    /// <returns><c>AlreadyTracked</c> if the lease was renewed after the end.</returns>
     public TrackResult End(WriteOperation.EndLease end, MonotonicTime now)
     {
-        Remember(new LeaseEnd(end.Id, now));
-        var (id, cause, text) = UntrackOf(end);
-        return set.Untrack(id, cause, text);
-    }
-
-    /// <summary>Stops resending an end, because the lease has been tracked or renewed since.</summary>
-    public void ForgetEnd(LeaseEnd end) => _ended.Forget(end);
-
-    /// <summary>Applies an end that another node resent. Returns <c>AlreadyTracked</c> instead if the lease was renewed since.</summary>
-    public TrackResult EndAgain(WriteOperation.EndLeaseAgain end, MonotonicTime now)
-    {
-        if (set.GetLocal(end.Id) is not { } own)
-            return new TrackResult(TrackStatus.NotTracked, null);
-        if (!HasEffect(end, now))
+        var own = set.GetLocal(end.Id);
+        if (own is not null && !HasEffect(end))
             return new TrackResult(TrackStatus.AlreadyTracked, own.Ref);
 
+        var arrival = clock.Next();
+        var ended = new LeaseEnd(end.Id, MonotonicTime.Min(arrival, end.NotAfter));
+        if (own is not null)
+            ends.RememberAndSend(ended, now);
+        else if (!end.IsFirstAttempt && end.NotAfter != default)
+            ends.Remember(ended, now);
+
         // The user was last seen when the lease ended on the other node.
-        silentOwners.Add(end.Id, end.UnrenewedSince);
-        return set.Untrack(end.Id, RemovalCause.Untracked);
+        if (own is not null && arrival - end.NotAfter > LateEnd)
+            silentOwners.Add(end.Id, now + (end.NotAfter - arrival));
+        return set.Untrack(end.Id, end.Text is null ? RemovalCause.Untracked : RemovalCause.Removed, end.Text);
     }
 
     /// <summary>Lists a presence again after the shard has crashed and restarted. Only a lease has a term above 0.</summary>
@@ -178,77 +234,66 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
             LoginStamp = presence.LoginStamp,
             Attempt = presence.Attempt,
         };
-        set.Track(track, presence.Term);
-        if (presence.Term > 0)
-            _renewals[presence.Id] = (replayed.RenewedAt, replayed.Lease);
+        if (replayed.Lease is { } held)
+            _held[presence.Id] = held;
         if (replayed.IsInherited)
             _inherited[presence.Id] = true;
+        set.Track(track, presence.Term);
     }
 
-    /// <summary>
-    /// Handles a node that has returned or raised its incarnation. Resends the ends of the leases that it was last known to hold, so that
-    /// they usually end before readers see them again. Earlier requests were dropped when the node went down.
-    /// </summary>
-    public void HolderReturned(NodeId holder, MonotonicTime now, List<ReplicationEffect> effects)
-    {
-        // The check avoids about 10 ms of JIT compilation for the query when the first peer joins.
-        if (!_ended.IsEmpty)
-            ResendEnds(holder, set.Replicas.PresencesAt(holder.Address, _ended.Ids(now)), ageMin: default, now, effects);
-    }
-
-    /// <summary>Sets the last-seen times of the local leases that another node has taken over in this batch.</summary>
-    public void RecordLastRenewals(ChangeBatch batch)
+    /// <summary>After a batch, sets the last-seen times of the leases that yielded, and reclaims the others.</summary>
+    public void ResolveConflicts(ChangeBatch batch, List<ReplicationEffect> effects)
     {
         foreach (var id in batch.EndedAutomatically)
             RecordLastRenewal(id);
-    }
-
-    /// <summary>Resends the ends of leases that reappeared in this batch. Reports how many ends were forgotten for lack of room.</summary>
-    public void BatchCompleted(ChangeBatch batch, MonotonicTime now, List<ReplicationEffect> effects)
-    {
-        if (!_ended.IsEmpty)
-        {
-            // A presence that replaces one of another node during its leave grace appears as an update.
-            var listed = batch
-                .AllDiffs.SelectMany(diff => diff.Events)
-                .Where(change => change.Kind != PresenceEventKind.Left && change.Previous?.Node != change.Presence.Node)
-                .Select(change => change.Presence)
-                .Concat(batch.AllDiffs.SelectMany(diff => diff.Moves).Select(move => move.To))
-                .Where(presence => presence.Term > 0 && presence.Replica != set.Self);
-            foreach (var ofHolder in listed.GroupBy(presence => presence.Node))
-                ResendEnds(ofHolder.Key, ofHolder, EndCallTime, now, effects);
-            foreach (var ofHolder in _outlived.GroupBy(presence => presence.Node))
-                ResendEnds(ofHolder.Key, ofHolder, ageMin: default, now, effects);
-        }
-
-        _outlived.Clear();
-        if (_forgotten > 0)
-        {
-            effects.Add(new ReplicationEffect.ReportLeaseEndsDropped(_forgotten));
-            _forgotten = 0;
-        }
+        if (_contested.Count > 0)
+            effects.Add(new ReplicationEffect.ReclaimLeases([.. _contested.Distinct()]));
+        _contested.Clear();
     }
 
     // The reason must not reveal an invisible successor.
     private static RemovalCause CauseOfReplacement(bool isInvisible) => isInvisible ? RemovalCause.Untracked : RemovalCause.Replaced;
 
-    private static WriteOperation.Untrack UntrackOf(WriteOperation.EndLease end) =>
-        new(end.Id, end.Text is null ? RemovalCause.Untracked : RemovalCause.Removed, end.Text);
+    // Without stamps, only the terms decide.
+    private static bool Lacks(LeaseStamps copy, LeaseStamps writes) => copy.IsKnown && !copy.Covers(writes);
 
-    /// <summary>False for a renewal that comes too late, and for an expiry or a repeated end that a renewal has overtaken.</summary>
-    private bool HasEffect(WriteOperation operation, MonotonicTime now) =>
+    // An inherited part keeps its stamp, so that it cannot win over a later write on a third node.
+    private static (WriteOperation.Track, LeaseStamps) Inherit(
+        WriteOperation.Track track,
+        LeaseStamps stamps,
+        Presence copy,
+        bool takesMeta
+    )
+    {
+        if (takesMeta)
+            (track, stamps) = (track with { Meta = copy.Meta }, stamps with { Meta = copy.Stamps.Meta });
+        if (track.IsInvisible is null)
+            (track, stamps) = (track with { IsInvisible = copy.IsInvisible }, stamps with { Visibility = copy.Stamps.Visibility });
+        return (track, stamps);
+    }
+
+    private MonotonicTime StampOf(WriteOperation operation) => MonotonicTime.Min(clock.Next(), operation.NotAfter);
+
+    /// <summary>False for a renewal that comes too late, and for an expiry or an end that a renewal has overtaken.</summary>
+    private bool HasEffect(WriteOperation operation) =>
         operation switch
         {
-            WriteOperation.Renew renew => !(now > renew.Until),
-            WriteOperation.Expire expire => RenewedAt(expire.Id) <= expire.RenewedAt,
-            WriteOperation.EndLeaseAgain end => end.UnrenewedSince != default && RenewedAt(end.Id) < end.UnrenewedSince,
+            WriteOperation.Renew renew => !renew.IsOverdue(clock),
+            WriteOperation.Expire expire => !(Find(expire.Id)?.RenewedAt > expire.RenewedAt),
+            WriteOperation.EndLease end => clock.Rebase(StampsOf(end.Id).Renewal) < end.NotAfter,
             _ => true,
         };
 
-    private void Remember(LeaseEnd end)
+    private TrackResult TrackAgain(WriteOperation.Track track, MonotonicTime stamp, MonotonicTime now)
     {
-        if (_ended.Add(end))
-            _forgotten++;
+        var held = Find(track.Id)!;
+        var (renewal, meta, visibility) = held.Stamps;
+        var (setsMeta, setsVisibility) = (track.OrUpdate && stamp > meta, track.IsInvisible is not null && stamp > visibility);
+        var stamps = new LeaseStamps(MonotonicTime.Max(stamp, renewal), setsMeta ? stamp : meta, setsVisibility ? stamp : visibility);
+        _held[track.Id] = stamp > renewal ? new HeldLease(now, track.Lease, stamps) : held with { Stamps = stamps };
+
+        var result = set.Track(track with { OrUpdate = setsMeta, IsInvisible = setsVisibility ? track.IsInvisible : null });
+        return track.OrUpdate && result.Status == TrackStatus.AlreadyTracked ? result with { Status = TrackStatus.Unchanged } : result;
     }
 
     private TrackResult UntrackMoved(PresenceId id, RemovalCause cause)
@@ -262,35 +307,34 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repl
     // A takeover is no sign of life, so the replaced presence was last seen at its last renewal.
     private void RecordLastRenewal(PresenceId id)
     {
-        if (_renewals.TryGet(id, out var renewal))
-            silentOwners.Add(id, renewal.At);
+        if (Find(id) is { } held)
+            silentOwners.Add(id, held.RenewedAt);
     }
 
     // A stopping node's new presence lasts only until a peer has the lease, and the node may withdraw at any moment.
-    private (WriteOperation.Track, int Term) AsProvisional(WriteOperation.Track track, int term, MonotonicTime now)
+    private (WriteOperation.Track, int Term, LeaseStamps) AsProvisional(
+        WriteOperation.Track track,
+        int term,
+        LeaseStamps stamps,
+        MonotonicTime now
+    )
     {
         track = track.LeaveGrace < ProvisionalGrace ? track with { LeaveGrace = ProvisionalGrace } : track;
-        if (set.Listing.NewestOf(track.Id) is not { } listed || _ended.EndOf(track.Id, listed.Term, now) is not null)
-            return (track, term);
+        var ended = track.Predecessor is { HasEnded: true } predecessor ? predecessor.Copy.Node : null;
+        if (
+            set.Listing.NewestOf(track.Id) is not { } listed
+            || listed.Node == ended
+            || ends.After(track.Id, listed.Stamps.Renewal, now) is not null
+        )
+            return (track, term, stamps);
 
         // This is a renewal: the holder was silent, or the caller chose this node just before it released the lease.
-        track = track with { Meta = track.OrUpdate ? track.Meta : listed.Meta, IsInvisible = track.IsInvisible ?? listed.IsInvisible };
+        (track, stamps) = Inherit(track, stamps, listed, takesMeta: !track.OrUpdate);
         if (track.IsInvisible != listed.IsInvisible)
-            return (track, term);
+            return (track, term, stamps);
 
         // With a lower term, the holder keeps the lease, and the renewal is relayed to it.
         var staysThere = listed.Term > 1 && !set.Listing.IsInLeaveGrace(listed);
-        return (track with { Since = listed.SinceUnixSeconds }, staysThere ? listed.Term - 1 : term);
-    }
-
-    /// <param name="ageMin">A more recent end is resent when it has reached this age.</param>
-    private void ResendEnds(NodeId holder, IEnumerable<Presence> held, TimeSpan ageMin, MonotonicTime now, List<ReplicationEffect> effects)
-    {
-        var ends = held.Select(presence => _ended.EndOf(presence.Id, presence.Term, now)).OfType<LeaseEnd>().Distinct();
-        foreach (var alike in ends.GroupBy(end => now - end.At < ageMin))
-        {
-            var after = alike.Key ? alike.Max(end => end.At) + ageMin - now : TimeSpan.Zero;
-            effects.Add(new ReplicationEffect.ResendLeaseEnds(holder, [.. alike]) { After = after });
-        }
+        return (track with { Since = listed.SinceUnixSeconds }, staysThere ? listed.Term - 1 : term, stamps);
     }
 }

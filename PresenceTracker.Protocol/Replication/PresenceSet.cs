@@ -87,6 +87,7 @@ public sealed class PresenceSet
             IsInvisible = track.IsInvisible == true,
             LoginStamp = track.LoginStamp,
             Attempt = track.Attempt,
+            Stamps = StampsOf(track.Id, term),
         };
         if (Listing.HasLaterAttemptThan(presence))
         {
@@ -136,6 +137,12 @@ public sealed class PresenceSet
         _self.Get(id) is { } existing
             ? Replace(existing, @ref, existing.Meta, existing.LeaveGrace)
             : new TrackResult(TrackStatus.NotTracked, null);
+
+    /// <summary>Gives a lease of this node a higher term and this content.</summary>
+    internal TrackResult Rewrite(Presence own, string @ref, LeaseContent content, int term) =>
+        content.IsInvisible == own.IsInvisible
+            ? Replace(own, @ref, content.Meta, own.LeaveGrace, term: term)
+            : ToggleVisibility(own, @ref, content.Meta, own.LeaveGrace, content.Since, term);
 
     /// <summary>Ends a presence of this node. A moderator's removal also unlists another node's presence if that is held.</summary>
     /// <param name="text">The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</param>
@@ -264,10 +271,19 @@ public sealed class PresenceSet
             : new TrackResult(TrackStatus.AlreadyTracked, existing.Ref);
     }
 
-    private TrackResult Replace(Presence existing, string @ref, Meta meta, TimeSpan leaveGrace, WriteOperation.Track? login = null)
+    private TrackResult Replace(
+        Presence existing,
+        string @ref,
+        Meta meta,
+        TimeSpan leaveGrace,
+        WriteOperation.Track? login = null,
+        int? term = null
+    )
     {
-        var presence = new Presence(Self, NextSequence(), existing.Id, @ref, meta, leaveGrace, existing.Term)
+        var id = existing.Id;
+        var presence = new Presence(Self, NextSequence(), id, @ref, meta, leaveGrace, term ?? existing.Term)
         {
+            Stamps = StampsOf(id, existing.Term),
             SinceUnixSeconds = existing.SinceUnixSeconds,
             IsInvisible = existing.IsInvisible,
             LoginStamp = login?.LoginStamp ?? existing.LoginStamp,
@@ -285,11 +301,12 @@ public sealed class PresenceSet
     /// Logs an untrack and a track instead of an update, so that peers see an ordinary leave or join. The join time is new, because the
     /// old one would reveal that the user was there before.
     /// </summary>
-    private TrackResult ToggleVisibility(Presence existing, string @ref, Meta meta, TimeSpan leaveGrace, long since)
+    private TrackResult ToggleVisibility(Presence existing, string @ref, Meta meta, TimeSpan leaveGrace, long since, int? term = null)
     {
         LogUntrack(existing, RemovalCause.Untracked, text: null);
-        var toggled = new Presence(Self, NextSequence(), existing.Id, @ref, meta, leaveGrace, existing.Term)
+        var toggled = new Presence(Self, NextSequence(), existing.Id, @ref, meta, leaveGrace, term ?? existing.Term)
         {
+            Stamps = StampsOf(existing.Id, existing.Term),
             SinceUnixSeconds = since,
             IsInvisible = !existing.IsInvisible,
             LoginStamp = existing.LoginStamp,
@@ -314,6 +331,8 @@ public sealed class PresenceSet
         Untrack(id, cause);
         _endedAutomatically.Add(id);
     }
+
+    private LeaseStamps StampsOf(PresenceId id, int term) => term > 0 && Listing.Holder is { } holder ? holder.StampsOf(id) : default;
 
     private ulong NextSequence() => _self.Context + 1;
 

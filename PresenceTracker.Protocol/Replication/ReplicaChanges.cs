@@ -36,6 +36,10 @@ public sealed record ReplicaChanges(
     /// <summary>Whether the message carries the removals in (from, to] as well as the entries.</summary>
     public bool IsDelta => !Removals.IsDefault;
 
+    /// <summary>The latest write to a lease among the entries; the default if there is none.</summary>
+    internal MonotonicTime LatestStamp() =>
+        Entries.Aggregate(default(MonotonicTime), (latest, entry) => MonotonicTime.Max(latest, entry.Stamps.Latest));
+
     /// <summary>Whether the fields are consistent, so that applying the message breaks no invariant of the receiver.</summary>
     /// <param name="shardCount">The cluster's shard count; null to accept a topic in any shard.</param>
     internal bool IsWellFormed(int? shardCount)

@@ -17,7 +17,9 @@ namespace PresenceTracker.Protocol.Replication;
 public sealed class ReplicationCore
 {
     private readonly ReplicationOptions _options;
+    private readonly LeaseClock _clock;
     private readonly TokenSource _tokens;
+    private readonly RepeatedEnds _ends;
     private readonly ReplicaReports _reports; // Reports to gossip and readers how much of each node's data this shard has.
     private readonly FlushWindow _flush; // Decides when local changes are sent to peers.
     private readonly EpochRebuild _rebuild;
@@ -31,16 +33,17 @@ public sealed class ReplicationCore
 
     /// <param name="self">Identifies the replica: the data that this shard writes in this epoch.</param>
     /// <param name="before">The state of the previous epoch that readers see; empty for epoch 0.</param>
-    public ReplicationCore(ReplicationOptions options, ReplicaId self, PublishedState before)
+    internal ReplicationCore(ReplicationOptions options, ReplicaId self, PublishedState before, LeaseClock clock)
     {
-        _options = options;
+        (_options, _clock) = (options, clock);
 
         // A timer of an earlier epoch may fire after the crash, so its token must not match a token of this epoch.
         _tokens = new TokenSource((ulong)self.Epoch << 32);
 
         // A later epoch publishes its state under a higher version, even if that state is empty.
         Set = new PresenceSet(self, options.Set, self.Epoch == 0 ? before.Version : before.Version + 1) { FlushedTo = 0 };
-        Leases = new OwnLeases(Set, _silentOwners, options);
+        _ends = new RepeatedEnds(Set, clock, options);
+        Set.Listing.Holder = Leases = new OwnLeases(Set, _silentOwners, _ends, clock);
         _pausedGraces = new PausedLeaveGraces(Set);
         _returning = new ReturningNodes(Set, options.ShowReturnedAfter, _tokens);
         _rebuild = new EpochRebuild(Set, before, options);
@@ -99,8 +102,8 @@ public sealed class ReplicationCore
                 CompleteBatch(now, effects);
                 _returning.OnMembershipChanged(effect, effects);
                 break;
-            case ReplicationInput.EndedLeaseRenewed(var end):
-                Leases.ForgetEnd(end); // Stops resending the lease's end to other nodes.
+            case ReplicationInput.HolderResponded(var holder):
+                _ends.HolderReturned(holder, now, effects);
                 break;
             case ReplicationInput.Stalled(var delay):
                 Set.Listing.ReadDelay.Record(delay, now);
@@ -171,7 +174,7 @@ public sealed class ReplicationCore
             // Each result captures the presence now, because a later operation of the same batch may change or end it.
             var operation = write.Operations[i];
             results[i] = Leases.TryPostpone(operation, now) is { } expected
-                ? new WriteResult(expected, null, default)
+                ? new WriteResult(expected, null)
                 : ResultOf(operation, Write(operation, now), now);
         }
 
@@ -187,14 +190,14 @@ public sealed class ReplicationCore
                 _silentOwners.Add(expired.Id, expired.RenewedAt);
             _silentOwners.OnEnded(operation.Id, now);
             Leases.Forget(operation.Id);
-            return new WriteResult(result, null, default);
+            return new WriteResult(result, null);
         }
 
         // The renewal or offer came too late. The presence is still here, but its expiry timer must not restart.
         if (result.Status == TrackStatus.NotTracked)
-            return new WriteResult(result, null, default);
+            return new WriteResult(result, null);
 
-        return new WriteResult(result, own, own.Term > 0 ? Leases.RenewedAt(operation.Id) : default); // Only a lease has a term.
+        return new WriteResult(result, own) { Lease = own.Term > 0 ? Leases.Find(operation.Id) : null }; // Only a lease has a term.
     }
 
     private TrackResult Write(WriteOperation operation, MonotonicTime now) =>
@@ -207,8 +210,8 @@ public sealed class ReplicationCore
             WriteOperation.Release release => Leases.Release(release),
             WriteOperation.Expire expire => Leases.Expire(expire, now),
             WriteOperation.EndLease end => Leases.End(end, now),
-            WriteOperation.EndLeaseAgain end => Leases.EndAgain(end, now),
-            WriteOperation.Update update => Set.Update(update.Id, update.Ref, update.Meta, update.ExpectedRef),
+            WriteOperation.Reclaim reclaim => Leases.Reclaim(reclaim),
+            WriteOperation.Update update => Leases.Update(update),
             WriteOperation.SetInvisible change => Set.SetInvisible(change),
             WriteOperation.Refresh refresh => Set.Refresh(refresh.Id, refresh.Ref),
             WriteOperation.Untrack untrack => Set.Untrack(untrack.Id, untrack.Cause, untrack.Text),
@@ -237,7 +240,7 @@ public sealed class ReplicationCore
         }
 
         // Disconnects come last, because tracking a presence would replace a disconnected presence of the same key.
-        foreach (var (presence, _, _) in replayed.Presences.Where(one => one.IsDisconnected))
+        foreach (var (presence, _) in replayed.Presences.Where(one => one.IsDisconnected))
         {
             if (Set.Disconnect(presence.Id, now).Status != TrackStatus.Tracked)
             {
@@ -297,6 +300,8 @@ public sealed class ReplicationCore
     private void Apply(GossipEffect.DeliverChanges delivery, MonotonicTime now, List<ReplicationEffect> effects)
     {
         var verdict = Set.Apply(delivery.Changes, now); // Incomplete: applied, but other operations of the replica are missing.
+        if (verdict is ApplyVerdict.Applied or ApplyVerdict.Incomplete)
+            _clock.Observe(delivery.Changes.LatestStamp());
         CompleteBatch(now, effects);
         if (verdict is ApplyVerdict.Applied or ApplyVerdict.Incomplete)
         {
@@ -331,7 +336,7 @@ public sealed class ReplicationCore
         {
             case MembershipEffect.NodeUp(var node):
                 Set.Replicas.NodeUp(node);
-                Leases.HolderReturned(node.Node, now, effects);
+                _ends.HolderReturned(node.Node, now, effects);
                 _rebuild.OnNodeUp(node);
                 break;
             case MembershipEffect.NodeTrusted(var node):
@@ -342,14 +347,14 @@ public sealed class ReplicationCore
                 break;
             case MembershipEffect.NodeReturned(var node):
                 Set.Replicas.NodeReturned(node);
-                Leases.HolderReturned(node.Node, now, effects);
+                _ends.HolderReturned(node.Node, now, effects);
                 break;
             case MembershipEffect.NodeRemoved(var node, var reason):
                 Set.Replicas.NodeRemoved(node, reason, now);
                 break;
             case MembershipEffect.NodeRenamed(var old, var node):
                 Set.Replicas.NodeRenamed(old, node);
-                Leases.HolderReturned(old, now, effects);
+                _ends.HolderReturned(old, now, effects);
                 break;
             case MembershipEffect.EpochRaised(var node, var epoch):
                 Set.Replicas.EpochRaised(node, epoch);
@@ -398,10 +403,10 @@ public sealed class ReplicationCore
     private void CompleteBatch(MonotonicTime now, List<ReplicationEffect> effects, ReadOnlySpan<ReplicationEffect> answers = default)
     {
         var batch = Set.CompleteBatch();
-        Leases.RecordLastRenewals(batch);
+        Leases.ResolveConflicts(batch, effects);
         batch = _silentOwners.Annotate(batch, now);
         Publish(batch, effects);
-        Leases.BatchCompleted(batch, now, effects);
+        _ends.BatchCompleted(batch, now, effects);
 
         _reports.ReportChanged(effects);
         _flush.BatchCompleted(now, effects);

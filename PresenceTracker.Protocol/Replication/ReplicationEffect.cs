@@ -39,10 +39,10 @@ public abstract record ReplicationEffect : IPartMessage
     /// <summary>
     /// Have the lease core ask that node to end these leases. They were ended while it was unreachable, and it may still hold them.
     /// </summary>
-    public sealed record ResendLeaseEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : ReplicationEffect
-    {
-        internal TimeSpan After { get; init; }
-    }
+    public sealed record ResendLeaseEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : ReplicationEffect;
+
+    /// <summary>Write a <see cref="WriteOperation.Reclaim"/> for each of these local leases.</summary>
+    internal sealed record ReclaimLeases(ImmutableArray<PresenceId> Ids) : ReplicationEffect;
 
     /// <summary>Count this many lease ends as forgotten early, because more arrived than the shard can remember.</summary>
     public sealed record ReportLeaseEndsDropped(int Count) : ReplicationEffect;

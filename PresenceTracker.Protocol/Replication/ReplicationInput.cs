@@ -59,8 +59,11 @@ public abstract record ReplicationInput : IPartMessage
         public DepartureHold? Hold { get; init; }
     }
 
-    /// <summary>A lease that was ended through this node has since been tracked or renewed, so the shard forgets that end.</summary>
+    [Obsolete("Not used. A shard remembers an end even after a later renewal.")]
     public sealed record EndedLeaseRenewed(LeaseEnd End) : ReplicationInput;
+
+    /// <summary>A node that has not answered an end responds again, without having been marked down.</summary>
+    internal sealed record HolderResponded(NodeId Holder) : ReplicationInput;
 
     /// <summary>New connections are waiting to be admitted to this node. Send it at least once a second while they do.</summary>
     public sealed record ClientsWaiting : ReplicationInput;
@@ -73,13 +76,12 @@ public abstract record ReplicationInput : IPartMessage
 }
 
 /// <summary>A local presence of the previous epoch, as <see cref="Node.OwnersPart"/> has stored it.</summary>
-/// <param name="RenewedAt">For a lease, the same as <see cref="WriteResult.RenewedAt"/>.</param>
 /// <param name="IsDisconnected">Whether its connection is lost, so that it stays listed only for the leave grace.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ReplayedPresence(Presence Presence, MonotonicTime RenewedAt, bool IsDisconnected)
+public readonly record struct ReplayedPresence(Presence Presence, bool IsDisconnected)
 {
-    /// <summary>For a lease, the time from its last renewal to its expiry.</summary>
-    public TimeSpan Lease { get; init; }
+    /// <summary>Null for other owners.</summary>
+    internal HeldLease? Lease { get; init; }
 
     /// <summary>Whether it is a lease that a stopping node has handed over to this one.</summary>
     internal bool IsInherited { get; init; }

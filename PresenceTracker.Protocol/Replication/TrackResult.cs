@@ -29,8 +29,8 @@ public enum TrackStatus
     Conflict = 6,
 
     /// <summary>
-    /// The node that holds the lease did not answer, and only that node can end the presence. The presence leaves when that node does, or
-    /// when its lease expires.
+    /// The node that holds the lease did not answer, and only that node can end the presence. The presence leaves when that node responds
+    /// or is marked down, or when its lease expires.
     /// </summary>
     Unanswered = 7,
 }

@@ -15,6 +15,12 @@ public abstract record WriteOperation(PresenceId Id)
     /// <summary>The prefix of the id of every owner that is a lease.</summary>
     public const string LeasePrefix = "lease:";
 
+    /// <summary>
+    /// A write to a lease counts from its arrival at the shard, but at the latest from this time on the lease clock. It changes nothing
+    /// that was written afterwards.
+    /// </summary>
+    internal MonotonicTime NotAfter { get; init; } = MonotonicTime.Never;
+
     /// <summary>Returns the operation that ends a presence of any owner. A lease must also end on other, even unreachable, nodes.</summary>
     /// <param name="text">The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</param>
     public static WriteOperation EndOf(PresenceId id, RemovalCause cause = RemovalCause.Untracked, string? text = null) =>
@@ -50,11 +56,14 @@ public abstract record WriteOperation(PresenceId Id)
 
         /// <summary>Whether the caller is a remote client, which tries another node if this one rejects its lease.</summary>
         public bool CanFailOver { get; init; }
+
+        /// <summary>Set if the caller has first tried another node that it lists as the lease's holder.</summary>
+        internal Predecessor? Predecessor { get; init; }
     }
 
-    /// <summary>Renews a lease for another node. Nothing changes if this node does not hold the lease.</summary>
+    /// <summary>Renews a lease. Nothing changes if this node does not hold the lease.</summary>
     /// <param name="Meta">Null leaves the meta as it is.</param>
-    /// <param name="Until">A renewal that arrives after this time, by this node's clock, has no effect. Null means no deadline.</param>
+    /// <param name="Until">A renewal that arrives after this time on the lease clock has no effect. Null means no deadline.</param>
     /// <param name="Lease">As in <see cref="Track"/>.</param>
     public sealed record Renew(PresenceId Id, string Ref, Meta? Meta, MonotonicTime? Until = null, TimeSpan Lease = default)
         : WriteOperation(Id)
@@ -64,7 +73,13 @@ public abstract record WriteOperation(PresenceId Id)
 
         /// <summary>The new <see cref="Presence.SinceUnixSeconds"/>, if the visibility changes.</summary>
         public long Since { get; init; }
+
+        internal bool IsOverdue(LeaseClock clock) => Until is { } until && clock.Next() > until;
     }
+
+    /// <summary>Makes this node the newest holder of a lease again, because the newest copy lacks one of its writes.</summary>
+    /// <param name="Ref">Used only if the meta or the visibility changes.</param>
+    internal sealed record Reclaim(PresenceId Id, string Ref) : WriteOperation(Id);
 
     /// <summary>Takes over the lease of a stopping node. The status is <c>NotTracked</c> if it has ended, or has a newer holder.</summary>
     /// <param name="Until">After this time, by this node's clock, the operation has no effect.</param>
@@ -84,15 +99,18 @@ public abstract record WriteOperation(PresenceId Id)
         : WriteOperation(Id);
 
     /// <summary>Ends a lease that has expired, unless a renewal has arrived since its expiry timer was set.</summary>
-    /// <param name="RenewedAt">The last renewal that the expiry timer knows of: <see cref="WriteResult.RenewedAt"/>.</param>
+    /// <param name="RenewedAt">The last renewal that the expiry timer knows of: <see cref="HeldLease.RenewedAt"/>.</param>
     public sealed record Expire(PresenceId Id, MonotonicTime RenewedAt) : WriteOperation(Id);
 
-    /// <summary>A caller ends a lease. The shard remembers that, to repeat it to a node that holds the lease and missed the end.</summary>
+    /// <summary>Ends a lease, unless it was renewed later. The shard remembers that, to repeat it to a holder that has missed it.</summary>
     /// <param name="Text">The reason, if a caller other than the owner ends the lease; null otherwise.</param>
-    public sealed record EndLease(PresenceId Id, string? Text = null) : WriteOperation(Id);
+    public sealed record EndLease(PresenceId Id, string? Text = null) : WriteOperation(Id)
+    {
+        /// <summary>Whether the caller sends the end again if this node does not hold the lease. It is then not remembered yet.</summary>
+        internal bool IsFirstAttempt { get; init; }
+    }
 
-    /// <summary>Another node repeats a lease end that it remembers. Nothing ends if the lease was tracked or renewed since.</summary>
-    /// <param name="UnrenewedSince">The lease ends only if it was last tracked or renewed before this time, by this node's clock.</param>
+    [Obsolete("Not used. A repeated end is an EndLease.")]
     public sealed record EndLeaseAgain(PresenceId Id, MonotonicTime UnrenewedSince) : WriteOperation(Id);
 
     /// <param name="Text">The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</param>
@@ -107,8 +125,21 @@ public abstract record WriteOperation(PresenceId Id)
     public sealed record Disconnect(PresenceId Id, TimeSpan Silence = default, TimeSpan ExtraGrace = default) : WriteOperation(Id);
 }
 
+/// <summary>The copy of a lease that a track takes over. It supplies what the caller has not written, with the copy's own stamps.</summary>
+internal sealed record Predecessor(Presence Copy)
+{
+    /// <summary>Whether its node has answered that it no longer holds the lease.</summary>
+    public bool HasEnded { get; init; }
+
+    /// <summary>Whether the caller has no meta, because it only changes the visibility.</summary>
+    public bool SuppliesMeta { get; init; }
+}
+
 /// <summary>The outcome of one <see cref="WriteOperation"/>.</summary>
 /// <param name="Presence">The local presence after the operation; null if there is none, or if the operation did not apply to it.</param>
-/// <param name="RenewedAt">For a lease, when it was last tracked or renewed.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct WriteResult(TrackResult Result, Presence? Presence, MonotonicTime RenewedAt);
+public readonly record struct WriteResult(TrackResult Result, Presence? Presence)
+{
+    /// <summary>Null unless that presence is a lease.</summary>
+    internal HeldLease? Lease { get; init; }
+}

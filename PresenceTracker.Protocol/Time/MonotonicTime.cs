@@ -4,10 +4,14 @@ namespace PresenceTracker.Protocol.Time;
 /// An instant on a clock that never goes back and has no date. Only this clock decides liveness, so a jump of the wall clock changes
 /// nothing. The caller reads the clock, and the core gets the instant as an argument.
 /// </summary>
+/// <remarks>Only instants of one clock can be compared. Those of the <see cref="LeaseClock"/> are documented as such.</remarks>
 /// <param name="Ticks">Ticks of 100 ns since an arbitrary start.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MonotonicTime(long Ticks) : IComparable<MonotonicTime>
 {
+    /// <summary>After every reading, so as a limit it means none.</summary>
+    internal static MonotonicTime Never => new(long.MaxValue);
+
     public static MonotonicTime operator +(MonotonicTime time, TimeSpan span) => new(time.Ticks + span.Ticks);
 
     public static TimeSpan operator -(MonotonicTime later, MonotonicTime earlier) => new(later.Ticks - earlier.Ticks);
@@ -23,4 +27,8 @@ public readonly record struct MonotonicTime(long Ticks) : IComparable<MonotonicT
     public int CompareTo(MonotonicTime other) => Ticks.CompareTo(other.Ticks);
 
     public override string ToString() => TimeSpan.FromTicks(Ticks).ToString("c");
+
+    internal static MonotonicTime Min(MonotonicTime left, MonotonicTime right) => left < right ? left : right;
+
+    internal static MonotonicTime Max(MonotonicTime left, MonotonicTime right) => left > right ? left : right;
 }

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Checkers;
 
-/// <summary>Checks that a node gives up a lease as soon as it lists a newer holder's presence for it, and never without one.</summary>
+/// <summary>Checks that a node gives up a lease as soon as it lists a newer copy that has all its writes, and never without one.</summary>
 internal sealed class LeaseChecker : Checker
 {
     public override string Rule => "a holder yields to a newer one";
@@ -34,9 +34,11 @@ internal sealed class LeaseChecker : Checker
 
     private void RequireNewest(SimulatedNode node, Presence own, KeyPresences present)
     {
-        foreach (var other in present)
+        var (set, leases) = (node.ShardOf(own.Topic).Core.Set, node.ShardOf(own.Topic).Core.Leases);
+        foreach (var other in present.Where(other => other.Node != own.Node && other.HasSameId(own) && other.IsNewerThan(own)))
         {
-            if (other.Node != own.Node && other.HasSameId(own) && other.IsNewerThan(own))
+            // Otherwise the node is about to reclaim the lease.
+            if (set.Listing.NewestOf(own.Id) == other && other.Stamps.Covers(leases.StampsOf(own.Id)))
             {
                 throw Violation($"{node} lists {own} of term {own.Term}, though it lists {other} of term {other.Term}");
             }

@@ -42,5 +42,6 @@ internal sealed record GossipEnvelope(SimulatedNode From, NodeId Sender, GossipM
             IsInvisible = entry.IsInvisible,
             LoginStamp = entry.LoginStamp,
             Attempt = entry.Attempt,
+            Stamps = entry.Stamps,
         };
 }

@@ -3,7 +3,7 @@ namespace PresenceTracker.Simulator.Nodes;
 /// <summary>Runs the steps of callers' requests about presences that other nodes may hold, as <c>LeaseForwarding</c> does.</summary>
 internal sealed class SimulatedForwarding(SimulatedNode node)
 {
-    private readonly WriteSteps _steps = new(node.Directory, id => node.ShardOf(id.Topic).View.GetAllById(id));
+    private readonly WriteSteps _steps = new(node.Directory, id => node.ShardOf(id.Topic).View.GetAllById(id)) { Clock = node.LeaseClock };
 
     /// <param name="completed">Called with the results, or with null if a shard has failed. Never called if the node dies.</param>
     public void Write(ImmutableArray<WriteOperation> operations, Action<IReadOnlyList<TrackResult>?> completed) =>
@@ -16,24 +16,34 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
         });
 
     /// <summary>Applies a moderation action to all of the owner's presences, by contacting their holders.</summary>
-    /// <param name="completed">Called with the number of presences that the action has ended or refreshed.</param>
-    public void Order(HolderAction action, string owner, Action<int>? completed = null) =>
-        node.Call(() => Run(StepsOf(action, owner, completed).GetEnumerator(), _ => { }));
+    /// <param name="completed">Called with the number of presences that a removal has ended, and whether every node has answered.</param>
+    public void Order(HolderAction action, string owner, Action<int, bool>? completed = null) =>
+        node.Call(() =>
+        {
+            var call = new HolderCall(action, [], "moderated");
+            if (action == HolderAction.Refresh)
+                Refresh(call, [.. ListedOf(owner)]);
+            else
+                Remove(new RemovalSteps(_steps, call, topic: null, () => ListedOf(owner)), completed);
+        });
 
-    private IEnumerable<WriteStep> StepsOf(HolderAction action, string owner, Action<int>? completed)
+    private IEnumerable<Presence> ListedOf(string owner) =>
+        node.Shards.SelectMany(shard => shard.View.AllTopics).SelectMany(topic => topic).Where(presence => presence.Owner == owner);
+
+    private void Refresh(HolderCall call, List<Presence> listed) =>
+        Run(_steps.CallHolders(call, listed, new TrackResult?[listed.Count]).GetEnumerator(), _ => { });
+
+    private void Remove(RemovalSteps removal, Action<int, bool>? completed)
     {
-        if (action != HolderAction.Refresh && _steps.CatchUp(topics: null) is { } catchUp)
-            yield return catchUp;
+        var running = 2;
+        Run(removal.EndListed(first: []).GetEnumerator(), OnDone);
+        Run(removal.EndUnlisted().GetEnumerator(), OnDone);
 
-        var listed = node
-            .Shards.SelectMany(shard => shard.View.AllTopics)
-            .SelectMany(topic => topic)
-            .Where(presence => presence.Owner == owner)
-            .ToList();
-        var results = new TrackResult?[listed.Count];
-        foreach (var step in _steps.CallHolders(new HolderCall(action, [], "moderated"), listed, results))
-            yield return step;
-        completed?.Invoke(results.Count(result => result is { Status: not TrackStatus.NotTracked }));
+        void OnDone(bool isDone)
+        {
+            if (isDone && --running == 0)
+                completed?.Invoke(removal.Outcome.Count, removal.Outcome.Unanswered.Count == 0);
+        }
     }
 
     private void Run(IEnumerator<WriteStep> steps, Action<bool> completed)
@@ -59,7 +69,7 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
                 node.Tell(Part.Leases, Forward(there, () => Run(steps, completed)));
                 break;
             case WriteStep.CatchUp catchUp:
-                node.Tell(Part.Leases, new CatchUpRequest(catchUp, () => node.Call(() => Run(steps, completed))));
+                node.Tell(Part.Leases, new CatchUpRequest.Wait(catchUp, () => node.Call(() => Run(steps, completed))));
                 break;
         }
     }

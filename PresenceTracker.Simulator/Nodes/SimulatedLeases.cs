@@ -3,7 +3,10 @@ namespace PresenceTracker.Simulator.Nodes;
 /// <summary>Runs the part that carries requests about leases between nodes.</summary>
 internal sealed class SimulatedLeases(SimulatedNode node) : SimulatedPart(node, Part.Leases)
 {
-    private readonly LeasesPart _part = new(new LeaseOptions(), node.StartedAs, node.Options.Shards, node.NextRef);
+    private readonly LeasesPart _part = new(new LeaseOptions(), node.StartedAs, node.Options.Shards, node.NextRef)
+    {
+        Clock = node.LeaseClock,
+    };
 
     public override void Execute(object effect)
     {

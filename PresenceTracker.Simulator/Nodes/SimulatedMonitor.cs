@@ -3,7 +3,7 @@ namespace PresenceTracker.Simulator.Nodes;
 /// <summary>Runs a node's membership part on the simulated network, and reports its messages and effects to the checkers.</summary>
 internal sealed class SimulatedMonitor(SimulatedNode node, MembershipOptions options, Prng prng) : SimulatedPart(node, Part.Monitor)
 {
-    private readonly MonitorPart _part = new(options, node.StartedAs, prng);
+    private readonly MonitorPart _part = new(options, node.StartedAs, prng) { Clock = node.LeaseClock };
 
     public IReadOnlyList<MemberView> Members => _part.Core.Members;
 

@@ -23,6 +23,8 @@ internal sealed class SimulatedNode
         Name = $"n{slot}.{restarts}";
         StartedAs = self;
         Clock = clock;
+        var startedAt = clock.Now;
+        LeaseClock = new LeaseClock(new MonotonicTime(cluster.WallClockOf(slot).Ticks), () => clock.Now - startedAt);
         _prng = prng;
         _parts = new SimulatedPart?[(int)Part.Shard0 + Options.Shards];
         _lastArrival = new MonotonicTime[_parts.Length];
@@ -67,6 +69,8 @@ internal sealed class SimulatedNode
     public NodeDirectory Directory { get; }
 
     public SimulatedClock Clock { get; }
+
+    public LeaseClock LeaseClock { get; }
 
     public SimulatedCoordinator Coordinator { get; }
 

@@ -18,7 +18,12 @@ internal sealed class SimulatedShard : SimulatedPart
         : base(node, Part.Shard0 + identity.Shard)
     {
         _shard = identity.Shard;
-        _part = new ShardPart(identity, node.Options.Replication, () => View.State) { BatchEnding = RecordBatch };
+        _part = new ShardPart(identity, node.Options.Replication, () => View.State)
+        {
+            BatchEnding = RecordBatch,
+            Clock = node.LeaseClock,
+            NextRef = node.NextRef,
+        };
     }
 
     public ReplicationCore Core => _part.Core!;
@@ -167,7 +172,7 @@ internal sealed class SimulatedShard : SimulatedPart
     private void Record(ReplicationInput.Replayed replayed)
     {
         var truth = Node.Cluster.Truth;
-        foreach (var (presence, _, isDisconnected) in replayed.Presences)
+        foreach (var (presence, isDisconnected) in replayed.Presences)
         {
             _replayed.Add(presence.Id);
             if (isDisconnected)
@@ -212,6 +217,8 @@ internal sealed class SimulatedShard : SimulatedPart
                     for (var i = 0; i < operations.Length; i++)
                     {
                         Node.Cluster.Truth.Written(Node, operations[i], written.Results[i]);
+                        if (operations[i] is WriteOperation.Reclaim && written.Results[i].Presence is not null)
+                            Node.Cluster.Coverage.Add("lease reclaimed");
                         if (written.Results[i] is { Result.Status: TrackStatus.Tracked, Presence.Term: > 1 })
                             Node.Cluster.Coverage.Add("lease taken over");
                     }

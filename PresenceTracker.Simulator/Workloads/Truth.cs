@@ -47,7 +47,15 @@ internal sealed class Truth
         {
             case TrackStatus.Tracked when operation is WriteOperation.Track or WriteOperation.TakeOver && result.Presence is { } tracked:
                 Add(node, tracked, keepsRef: operation is WriteOperation.TakeOver { Lease.Ref: not null }).IsInvisible =
-                    RequestedInvisibility(operation) ?? false;
+                    RequestedInvisibility(operation, result) ?? false;
+                break;
+            case TrackStatus.Updated when operation is WriteOperation.Reclaim && RefOf(node, operation.Id) == result.Presence!.Ref:
+                // Readers see the same presence, with another term.
+                var reclaimed = EntryOf(node, operation.Id)!;
+                var raised = reclaimed.Next = Add(node, result.Presence, keepsRef: true);
+                raised.IsInvisible = reclaimed.IsInvisible;
+                if (_byRef[raised.Presence.Ref] == reclaimed)
+                    _byRef[raised.Presence.Ref] = raised;
                 break;
             case TrackStatus.Updated:
                 var previous = EntryOf(node, operation.Id);
@@ -55,7 +63,7 @@ internal sealed class Truth
                 if (previous is not null)
                 {
                     // A change of visibility is a leave and a join, not an update.
-                    next.IsInvisible = RequestedInvisibility(operation) ?? previous.IsInvisible;
+                    next.IsInvisible = RequestedInvisibility(operation, result) ?? previous.IsInvisible;
                     if (next.IsInvisible == previous.IsInvisible)
                         previous.Next = next;
                     next.IsDisconnected = previous.IsDisconnected;
@@ -98,11 +106,15 @@ internal sealed class Truth
 
     private static string ClientInTopic(Presence presence) => $"{presence.Attempt.Client} {presence.Attempt.Endpoint} {presence.Topic}";
 
-    private static bool? RequestedInvisibility(WriteOperation operation) =>
+    private static bool? RequestedInvisibility(WriteOperation operation, WriteResult result) =>
         operation switch
         {
+            // The visibility can come from a later write than this one. LeaseOrderRule checks that.
+            WriteOperation.Reclaim or WriteOperation.TakeOver => result.Presence!.IsInvisible,
+            _ when result.Lease?.Stamps.Visibility > operation.NotAfter => null,
+            WriteOperation.Track { Predecessor.Copy: var copy } track when result.Result.Status == TrackStatus.Tracked => track.IsInvisible
+                ?? (copy.IsInvisible && result.Lease!.Stamps.Visibility == copy.Stamps.Visibility),
             WriteOperation.Track track => track.IsInvisible,
-            WriteOperation.TakeOver takeOver => takeOver.Lease.IsInvisible,
             WriteOperation.Renew renew => renew.IsInvisible,
             WriteOperation.SetInvisible change => change.IsInvisible,
             _ => null,

@@ -29,11 +29,13 @@ public sealed class AcknowledgedTrackTests : VirtualNodesTest
         var (holder, other, _) = await StartAsync();
         await TrackUnreplicatedAsync(holder, other, LongLease);
         await TrackUnreplicatedAsync(other, holder, LongLease, isListed: true);
+        await Time.AdvanceAsync(Seconds(0.001));
 
         var (count, isComplete) = await ResultAsync(EndAsync(end, other));
 
+        // The end of a listed lease waits only for its holder, and is repeated when the other copy appears.
         Assert.True(count > 0 && isComplete);
-        Assert.DoesNotContain(holder.GetByKey("ann"), presence => presence.Node == holder.Self);
+        Assert.Equal(end is "path" or "bulk", holder.GetByKey("ann").Any(presence => presence.Node == holder.Self));
         await Time.AdvanceAsync(Seconds(5));
         Assert.False(holder.IsOnline("ann") || other.IsOnline("ann"));
     }
@@ -50,23 +52,22 @@ public sealed class AcknowledgedTrackTests : VirtualNodesTest
     }
 
     [Theory]
-    [InlineData("path")]
-    [InlineData("key")]
-    public async Task A_silent_peer_delays_one_end_by_a_second_and_is_reported_only_if_nothing_ended(string end)
+    [InlineData("path", 0, 1)]
+    [InlineData("key", 1, 0)]
+    public async Task A_silent_peer_delays_one_end_by_a_second_and_is_not_reported_afterwards(string end, int firstWait, int secondWait)
     {
         var (holder, other, silent) = await StartAsync();
         await TrackUnreplicatedAsync(holder, other, LongLease);
         InMemoryTransport.Of(silent).LosesFrames = true;
 
         var first = EndAsync(end, other);
-        Assert.InRange(await Time.UntilAsync(() => first.IsCompleted), Seconds(0.9), Seconds(1.1));
-        await Time.AdvanceAsync(Seconds(2));
+        Assert.InRange(await Time.UntilAsync(() => first.IsCompleted), Seconds(firstWait * 0.9), Seconds(firstWait + 0.1));
         var second = EndAsync(end, other);
-        Assert.InRange(await Time.UntilAsync(() => second.IsCompleted), TimeSpan.Zero, Seconds(0.1));
-        InMemoryTransport.Of(silent).LosesFrames = false;
-        await Time.AdvanceAsync(Seconds(1));
+        Assert.InRange(await Time.UntilAsync(() => second.IsCompleted), Seconds(secondWait * 0.9), Seconds(secondWait + 0.1));
+        var third = EndAsync(end, other);
+        Assert.InRange(await Time.UntilAsync(() => third.IsCompleted), TimeSpan.Zero, Seconds(0.1));
 
-        Assert.Equal([(1, true), (0, false), (0, true)], [await first, await second, await ResultAsync(EndAsync(end, other))]);
+        Assert.Equal([(1, true), (0, true), (0, true)], [await first, await second, await third]);
     }
 
     [Theory]

@@ -12,7 +12,10 @@ namespace PresenceTracker.Actors;
 /// </summary>
 internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.Leases)
 {
-    private readonly LeasesPart _part = new(runtime.LeaseOptions, runtime.StartedAs, runtime.Settings.ShardCount, runtime.Refs.Next);
+    private readonly LeasesPart _part = new(runtime.LeaseOptions, runtime.StartedAs, runtime.Settings.ShardCount, runtime.Refs.Next)
+    {
+        Clock = runtime.LeaseClock,
+    };
 
     protected override void OnReceive(object message)
     {

@@ -5,6 +5,7 @@ using PresenceTracker.Logins;
 using PresenceTracker.Messages;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Node;
+using PresenceTracker.Protocol.Time;
 using PresenceTracker.Reading;
 using PresenceTracker.Storage;
 using PresenceTracker.Subscriptions;
@@ -35,6 +36,7 @@ internal sealed class NodeRuntime : INodeContext
     {
         (Settings, StartedAs, SystemClock, Clock) = (settings, startedAs, systemClock, clock ?? systemClock);
         _createdAt = systemClock.GetUtcNow();
+        LeaseClock = StartLeaseClock(systemClock);
         Lifecycle = new NodeLifecycle(systemClock);
         Ports = new PeerPorts(systemClock);
         PeerWait = new PeerWait(settings.WaitForPeers);
@@ -86,6 +88,8 @@ internal sealed class NodeRuntime : INodeContext
 
     /// <summary>Whether an application's test advances <see cref="Clock"/>, so that a jump is no pause of the process.</summary>
     public bool HasFakeClock { get; init; }
+
+    public LeaseClock LeaseClock { get; }
 
     public PresenceJsonSetup? Json { get; init; }
 
@@ -234,5 +238,13 @@ internal sealed class NodeRuntime : INodeContext
         _started.TrySetException(Lifecycle.CreateException());
         _ = _started.Task.Exception; // Marks it as observed, because the task may never be awaited.
         Metrics.Dispose();
+    }
+
+    private static LeaseClock StartLeaseClock(TimeProvider clock)
+    {
+        // The thread can be interrupted between reading the two clocks, which would leave this node behind its peers.
+        var started = clock.GetTimestamp();
+        var start = Enumerable.Range(0, 3).Max(_ => clock.GetUtcNow().UtcTicks - clock.GetElapsedTime(started).Ticks);
+        return new LeaseClock(new MonotonicTime(start), () => clock.GetElapsedTime(started));
     }
 }

@@ -56,7 +56,7 @@ internal sealed class ReplicaMonitorActor : PartActor
         (_discoveries, _addressesMax) = (discoveries, options.AddressesMax);
         _trackerProbe = runtime.Settings.IsInAkkaCluster ? new TrackerProbe(Self) : null;
         _peers = new RemotePeers(system, runtime.Ports, Name, _trackerProbe);
-        _part = new MonitorPart(options, runtime.StartedAs, new Prng(runtime.RandomSeed));
+        _part = new MonitorPart(options, runtime.StartedAs, new Prng(runtime.RandomSeed)) { Clock = runtime.LeaseClock };
         _seeds = new SeedAliases(options.Seeds, self, _addressesMax);
         _seedResolver = new SeedResolver(_seeds, resolve ?? Dns.GetHostAddressesAsync, Log, self, runtime.Ports.Resolver.Family);
         _silentPeers = new SilentPeers(self, _addressesMax);

@@ -28,7 +28,11 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
     public static Props PropsOf(NodeRuntime runtime, ShardIdentity identity)
     {
         // The ShardPart must survive a crash, so each restarted actor gets the same instance.
-        var part = new ShardPart(identity, OptionsOf(runtime.Settings), () => runtime.ViewPairs[identity.Shard].Published);
+        var part = new ShardPart(identity, OptionsOf(runtime.Settings), () => runtime.ViewPairs[identity.Shard].Published)
+        {
+            Clock = runtime.LeaseClock,
+            NextRef = runtime.Refs.Next,
+        };
         return Props.Create(() => new ShardActor(runtime, identity.Shard, part));
     }
 

@@ -11,7 +11,10 @@ namespace PresenceTracker.Leases;
 /// </summary>
 internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
 {
-    private readonly WriteSteps _steps = new(runtime.Directory, id => runtime.ViewPairOf(id.Topic).GetByKey(id.Topic, id.Key, id.Owner));
+    private readonly WriteSteps _steps = new(runtime.Directory, id => runtime.ViewPairOf(id.Topic).GetByKey(id.Topic, id.Key, id.Owner))
+    {
+        Clock = runtime.LeaseClock,
+    };
 
     public async Task<TrackResult> WriteAsync(WriteOperation operation, CancellationToken cancellationToken) =>
         (await WriteAsync([operation], cancellationToken).ConfigureAwait(false))[0];
@@ -20,7 +23,13 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
     public async Task<IReadOnlyList<TrackResult>> WriteAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken)
     {
         var results = new TrackResult?[operations.Count];
-        await RunAsync(_steps.Write(operations, results), cancellationToken).ConfigureAwait(false);
+        var steps = _steps.Write(operations, results);
+        cancellationToken.ThrowIfCancellationRequested();
+
+        if (!operations.Any(operation => operation is WriteOperation.EndLease))
+            await RunAsync(steps, cancellationToken).ConfigureAwait(false);
+        else
+            await RunToEndAsync(steps, cancellationToken).ConfigureAwait(false);
         return Array.ConvertAll(results, result => result!.Value);
     }
 
@@ -34,47 +43,50 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
     {
         var all = presences.ToList();
         var results = new TrackResult?[all.Count];
-        await RunAsync(_steps.CallHolders(new HolderCall(action, [], text), all, results), cancellationToken).ConfigureAwait(false);
-
-        // A presence that is no longer tracked does not count, because this call did not end it.
-        return new HoldersResult(
-            results.Count(result => result is { Status: not TrackStatus.NotTracked }),
-            [.. all.Where((_, index) => results[index] is null).Select(presence => presence.Node).DistinctBy(node => node.Address)]
-        );
+        var call = new HolderCall(action, [], text) { Began = runtime.LeaseClock.Next() };
+        await RunAsync(_steps.CallHolders(call, all, results), cancellationToken).ConfigureAwait(false);
+        return ResultOf(RemovalSteps.OutcomeOf([.. all.Zip(results)], behind: []));
     }
 
-    /// <summary>Runs a removal once this node lists the presences that its peers have acknowledged, so that it finds them too.</summary>
+    /// <summary>Ends the matching presences that this node lists, and those whose track calls have just returned on its peers.</summary>
     /// <param name="topic">Null if the removal concerns all topics.</param>
-    public async Task<HoldersResult> RemoveWhenCaughtUpAsync(
-        string? topic,
-        Func<IEnumerable<Presence>> find,
-        Func<IEnumerable<Presence>, Task<HoldersResult>> remove
-    )
+    /// <param name="user">A user whose connections every node closes, also those without a presence.</param>
+    public async Task<HoldersResult> RemoveAsync(HolderCall call, string? topic, Func<IEnumerable<Presence>> find, string? user)
     {
-        if (_steps.CatchUp(topic is null ? null : [topic]) is not { } catchUp)
-            return await remove(find()).ConfigureAwait(false);
+        var removal = new RemovalSteps(_steps, call, topic, find);
+        var live = runtime.Directory.LiveNodeEffects.Select(up => up.Node.Node).Append(runtime.Directory.Self);
+        var kicks = (user is null ? [] : live).ToLookup(removal.WaitsFor, node => UserConnections.ToDisconnect(node, user!));
+        if (kicks[false].Any())
+            runtime.Background.Observe("kick", SendToHoldersAsync(call.Action, kicks[false], call.Text, CancellationToken.None));
 
-        // What this node tracks during the wait follows the call, and stays. A lease with a higher term comes from another node.
-        var earlier = find().Select(presence => presence.Id).ToHashSet();
-        await CatchUpAsync(catchUp, CancellationToken.None).ConfigureAwait(false);
-        var self = runtime.Directory.Self.Address;
-        var found = find().Where(presence => presence.Node.Address != self || presence.Term > 1 || earlier.Contains(presence.Id));
-        var result = await remove(found).ConfigureAwait(false);
-
-        // A peer that has not responded may hold what the caller meant to end.
-        return result.Count > 0
-            ? result
-            : result with
-            {
-                Unanswered = [.. result.Unanswered.UnionBy(catchUp.Behind, node => node.Address)],
-            };
+        // A large request is split into several messages. The kick by user id must be in the first, before the client can reconnect.
+        var listed = RunAsync(removal.EndListed(first: kicks[true]), CancellationToken.None);
+        await Task.WhenAll(listed, RunAsync(removal.EndUnlisted(), CancellationToken.None)).ConfigureAwait(false);
+        return ResultOf(removal.Outcome);
     }
+
+    private static HoldersResult ResultOf((int Count, List<NodeId> Unanswered) outcome) => new(outcome.Count, [.. outcome.Unanswered]);
 
     private static LimitExceededException TooManyPendingRequests(int max) =>
         new("lease-requests", $"more than {max} at one time", $"at most {max} waiting for other nodes", LimitExceededException.CallLater)
         {
             IsTemporary = true,
         };
+
+    // An end that has begun is completed even if its caller stops waiting, so that this node remembers it.
+    private async Task RunToEndAsync(IEnumerable<WriteStep> steps, CancellationToken cancellationToken)
+    {
+        var run = RunAsync(steps, CancellationToken.None);
+        try
+        {
+            await run.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            runtime.Background.Observe("lease-end", run);
+            throw;
+        }
+    }
 
     // Does not resume in the caller's context, because the steps must go on even if the calling actor stops.
     private async Task RunAsync(IEnumerable<WriteStep> steps, CancellationToken cancellationToken)
@@ -104,7 +116,7 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
     {
         var completed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var stopRegistration = runtime.WhenTerminated(_ => completed.TrySetResult());
-        runtime.TellUnlessTerminated(Part.Leases, new CatchUpRequest(step, () => completed.TrySetResult()));
+        runtime.TellUnlessTerminated(Part.Leases, new CatchUpRequest.Wait(step, () => completed.TrySetResult()));
         await completed.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 

@@ -155,6 +155,8 @@ internal static class ChangesCodec
             Term = (uint)entry.Term,
             LoginStamp = (ulong)entry.LoginStamp,
         };
+        if (entry.Term > 0)
+            encoded.Stamps = LeaseCodec.Encode(entry.Stamps);
         if (entry.Attempt is { Client: not 0 } attempt) // Identifies the connection of a client that has an ID.
         {
             var bytes = new byte[ClientAttempt.Bytes];
@@ -238,6 +240,7 @@ internal static class ChangesCodec
             IsInvisible = isInvisible,
             LoginStamp = (long)loginStamp,
             Attempt = attempt,
+            Stamps = LeaseCodec.DecodeStamps(fields.Bytes(Schema.Entry.StampsFieldNumber)),
         };
     }
 

@@ -61,6 +61,7 @@ internal static class HandoverCodec
             Since = (uint)lease.Since,
             IsInvisible = lease.IsInvisible,
             Ref = lease.Ref ?? "",
+            Stamps = LeaseCodec.Encode(lease.Stamps),
         };
 
     private static Offer DecodeOffer(in FieldIndex fields) =>
@@ -85,6 +86,7 @@ internal static class HandoverCodec
                 fields.Number(Schema.OfferedLease.LeaveGraceMsFieldNumber, 0, LeaveGraceMsMax, "a leave grace in ms")
             ),
             Since = (long)Math.Min(fields.Number(Schema.OfferedLease.SinceFieldNumber), uint.MaxValue),
+            Stamps = LeaseCodec.DecodeStamps(fields.Bytes(Schema.OfferedLease.StampsFieldNumber)),
             IsInvisible = fields.Flag(Schema.OfferedLease.IsInvisibleFieldNumber),
             Ref = fields.Text(Schema.OfferedLease.RefFieldNumber, WireLimits.RefBytesMax, "a ref") is { Length: > 0 } kept ? kept : null,
         };

@@ -29,6 +29,7 @@ internal static class HandshakeCodec
             ProtocolVersion = hello.Versions.Newest,
             ClusterName = hello.ClusterName,
             ShardCount = (uint)hello.ShardCount,
+            Clock = (ulong)hello.Clock.Ticks,
         };
         if (hello.Versions.Oldest != hello.Versions.Newest)
         {
@@ -47,6 +48,7 @@ internal static class HandshakeCodec
             Target = welcome.Target,
             // Nonzero if the sender knows a newer id for the joining node's address. The counter in that node's id must then exceed it.
             KnownCounter = welcome.KnownCounter,
+            Clock = (ulong)welcome.Clock.Ticks,
             Members = { welcome.Members.Select(NamesCodec.Encode) },
         };
         EncodeProof(welcome.Proof, first => encoded.Proof = first, second => encoded.SecondProof = second);
@@ -72,7 +74,10 @@ internal static class HandshakeCodec
             // Any count is decoded, so that the membership core can report a mismatch to the joining node.
             fields.Number(Schema.Hello.ShardCountFieldNumber, 0, int.MaxValue, "a shard count"),
             DecodeProof(fields, Schema.Hello.ProofFieldNumber, Schema.Hello.SecondProofFieldNumber)
-        );
+        )
+        {
+            Clock = MembershipCodec.DecodeClock(fields),
+        };
         return MembershipCodec.EnvelopeOf(fields, "a hello", hello);
     }
 
@@ -95,7 +100,10 @@ internal static class HandshakeCodec
             members,
             fields.Number(Schema.Welcome.KnownCounterFieldNumber),
             DecodeProof(fields, Schema.Welcome.ProofFieldNumber, Schema.Welcome.SecondProofFieldNumber)
-        );
+        )
+        {
+            Clock = MembershipCodec.DecodeClock(fields),
+        };
     }
 
     private static Refused DecodeRefused(in FieldIndex fields) =>

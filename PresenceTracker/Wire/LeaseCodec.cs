@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Google.Protobuf;
 using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Leases;
@@ -16,7 +17,12 @@ internal static class LeaseCodec
     public static IMessage Encode(LeaseMessage message) =>
         message switch
         {
-            LeaseRequest request => new Schema.LeaseRequest { Token = request.Token, Calls = { request.Calls.Select(Encode) } },
+            LeaseRequest request => new Schema.LeaseRequest
+            {
+                Token = request.Token,
+                Calls = { request.Calls.Select(Encode) },
+                Clock = (ulong)request.Clock.Ticks,
+            },
             LeaseAnswer answer => new Schema.LeaseAnswer
             {
                 Token = answer.Token,
@@ -28,6 +34,7 @@ internal static class LeaseCodec
                 Token = request.Token,
                 Action = (uint)request.Call.Action,
                 Text = request.Call.Text,
+                Began = (ulong)request.Call.Began.Ticks,
                 Presences = { request.Call.Ids.Select(Encode) },
             },
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
@@ -41,7 +48,10 @@ internal static class LeaseCodec
         new(
             fields.Number(Schema.LeaseRequest.TokenFieldNumber),
             fields.All(Schema.LeaseRequest.CallsFieldNumber, WireLimits.LeaseCallsMax, DecodeCall)
-        );
+        )
+        {
+            Clock = DecodeTime(fields.Number(Schema.LeaseRequest.ClockFieldNumber)),
+        };
 
     private static LeaseAnswer DecodeAnswer(in FieldIndex fields) =>
         new(
@@ -58,6 +68,9 @@ internal static class LeaseCodec
                 fields.All(Schema.HolderRequest.PresencesFieldNumber, WireLimits.LeaseCallsMax, (in id) => DecodeId(id, DecodeOwner(id))),
                 fields.Text(Schema.HolderRequest.TextFieldNumber, WireLimits.RemovalTextBytesMax, "the reason of a removal")
             )
+            {
+                Began = DecodeTime(fields.Number(Schema.HolderRequest.BeganFieldNumber)),
+            }
         );
 
     // The topic, key and owner have the same field numbers in LeaseCall, HeldPresence and OfferedLease.
@@ -105,10 +118,9 @@ internal static class LeaseCodec
             encoded.Meta = UnsafeByteOperations.UnsafeWrap(meta.Utf8);
         }
 
-        // A retried end applies only if the lease was not renewed after this time.
-        if (call.UnrenewedSince is { } since)
+        if (call.NotAfter != MonotonicTime.Never)
         {
-            encoded.UnrenewedSince = (ulong)since.Ticks;
+            encoded.NotAfter = (ulong)call.NotAfter.Ticks;
         }
 
         // A renewal that arrives after this time is ignored.
@@ -160,11 +172,11 @@ internal static class LeaseCodec
             DecodeId(fields, owner),
             TimeSpan.FromMilliseconds(duration),
             meta,
-            fields.OptionalNumber(Schema.LeaseCall.UnrenewedSinceFieldNumber) is { } since ? DecodeTime(since) : null,
             fields.OptionalNumber(Schema.LeaseCall.RenewUntilFieldNumber) is { } until ? DecodeTime(until) : null,
             isUpdate
         )
         {
+            NotAfter = fields.OptionalNumber(Schema.LeaseCall.NotAfterFieldNumber) is { } time ? DecodeTime(time) : MonotonicTime.Never,
             IsInvisible = isInvisible || fields.Flag(Schema.LeaseCall.MakeVisibleFieldNumber) ? isInvisible : null,
             ExpectedRef = fields.OptionalText(Schema.LeaseCall.ExpectedRefFieldNumber, WireLimits.RefBytesMax, "a ref"),
             Since = (long)Math.Min(fields.Number(Schema.LeaseCall.SinceFieldNumber), uint.MaxValue),
@@ -173,6 +185,29 @@ internal static class LeaseCodec
 
     public static MonotonicTime DecodeTime(ulong ticks) =>
         ticks <= long.MaxValue ? new MonotonicTime((long)ticks) : throw new WireFormatException("a timestamp is out of range");
+
+    public static ByteString Encode(LeaseStamps stamps)
+    {
+        Span<byte> bytes = stackalloc byte[LeaseStamps.Bytes];
+        stamps.Write(bytes);
+        return !stamps.IsKnown
+            ? ByteString.Empty
+            : ByteString.CopyFrom(stamps == LeaseStamps.All(stamps.Renewal) ? bytes[..sizeof(long)] : bytes);
+    }
+
+    public static LeaseStamps DecodeStamps(ReadOnlySpan<byte> bytes)
+    {
+        var stamps = bytes.Length switch
+        {
+            0 => default,
+            sizeof(long) => LeaseStamps.All(new MonotonicTime(BinaryPrimitives.ReadInt64LittleEndian(bytes))),
+            LeaseStamps.Bytes => LeaseStamps.Read(bytes),
+            _ => throw new WireFormatException($"the stamps of a lease have {bytes.Length} bytes"),
+        };
+        return stamps.Covers(default) && stamps.Latest <= LeaseClock.StampMax
+            ? stamps
+            : throw new WireFormatException("a stamp is out of range");
+    }
 
     public static TrackResult DecodeResult(in FieldIndex fields)
     {

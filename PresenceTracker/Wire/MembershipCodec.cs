@@ -1,3 +1,4 @@
+using PresenceTracker.Protocol.Time;
 using static PresenceTracker.Protocol.Membership.MembershipMessage;
 
 namespace PresenceTracker.Wire;
@@ -87,6 +88,9 @@ internal static class MembershipCodec
             HandsLeasesOver = record.Flag(Schema.NodeRecord.HandsLeasesOverFieldNumber),
         };
     }
+
+    /// <summary>Decodes the sender's lease clock, which has the same field number in every message that contains it.</summary>
+    public static MonotonicTime DecodeClock(in FieldIndex fields) => LeaseCodec.DecodeTime(fields.Fixed64(Schema.Ping.ClockFieldNumber));
 
     // The node has the same field number in Leaving and RemovalNotice.
     private static NodeId DecodeNode(in FieldIndex fields, string name) =>

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using PresenceTracker.Protocol.Time;
 using static PresenceTracker.Protocol.Membership.MembershipMessage;
 
 namespace PresenceTracker.Wire;
@@ -12,7 +13,9 @@ internal static class ProbeCodec
 {
     public static MessageKind[] Kinds =>
         [
-            Kind("mp", "a ping", (in fields, self) => new Ping(TokenOf(fields), self, UpdatesOf(fields), RootOf(fields))),
+            Kind("mp", "a ping", (in fields, self) =>
+                new Ping(TokenOf(fields), self, UpdatesOf(fields), RootOf(fields)) { Clock = MembershipCodec.DecodeClock(fields) }
+            ),
             Kind("mq", "a ping request", DecodePingRequest),
             MessageKind.Of<Ack, MembershipEnvelope>("ma", DecodeAck),
             Kind("mk", "a nack", (in fields, self) => new Nack(TokenOf(fields), self, UpdatesOf(fields))),
@@ -23,7 +26,7 @@ internal static class ProbeCodec
     public static IMessage Encode(MembershipMessage message, int memoryMib = 0, bool isOverloaded = false) =>
         message switch
         {
-            Ping ping => EncodeShared(ping.Self, ping.Updates, ping.Token, ping.Root),
+            Ping ping => EncodeShared(ping.Self, ping.Updates, ping.Token, ping.Root, ping.Clock),
             PingRequest request => new Schema.PingRequest
             {
                 Self = MembershipCodec.Encode(request.Self),
@@ -61,7 +64,7 @@ internal static class ProbeCodec
     {
         var neighbors = fields.All(Schema.Ack.NeighborsFieldNumber, WireLimits.NeighborsMax, NamesCodec.DecodeAddress);
         var ack = Decode(fields, "an ack", (in fields, self) =>
-            new Ack(TokenOf(fields), self, UpdatesOf(fields), RootOf(fields), neighbors)
+            new Ack(TokenOf(fields), self, UpdatesOf(fields), RootOf(fields), neighbors) { Clock = MembershipCodec.DecodeClock(fields) }
         );
         return ack with
         {
@@ -79,9 +82,20 @@ internal static class ProbeCodec
         fields.All(Schema.Ping.UpdatesFieldNumber, WireLimits.UpdatesMax, DecodeUpdate);
 
     // An ack has all fields of a ping, a nack and an announcement. Unset fields are not written, so it can encode those too.
-    private static Schema.Ack EncodeShared(NodeRecord self, ImmutableArray<MemberUpdate> updates, ulong token = 0, ulong? root = null)
+    private static Schema.Ack EncodeShared(
+        NodeRecord self,
+        ImmutableArray<MemberUpdate> updates,
+        ulong token = 0,
+        ulong? root = null,
+        MonotonicTime clock = default
+    )
     {
-        var encoded = new Schema.Ack { Self = MembershipCodec.Encode(self), Token = token };
+        var encoded = new Schema.Ack
+        {
+            Self = MembershipCodec.Encode(self),
+            Token = token,
+            Clock = (ulong)clock.Ticks,
+        };
         encoded.Updates.AddRange(updates.Select(Encode));
         if (root is { } hash)
             encoded.Root = hash;
@@ -90,7 +104,7 @@ internal static class ProbeCodec
 
     private static Schema.Ack EncodeAck(Ack ack, int memoryMib, bool isOverloaded)
     {
-        var encoded = EncodeShared(ack.Self, ack.Updates, ack.Token, ack.Root);
+        var encoded = EncodeShared(ack.Self, ack.Updates, ack.Token, ack.Root, ack.Clock);
         encoded.MemoryMib = (uint)memoryMib;
         encoded.Overloaded = isOverloaded;
         if (!ack.Neighbors.IsDefault)

@@ -84,7 +84,7 @@ internal static class OperatorEndpoints
 
         var unanswered = result.Unanswered.Select(node => node.Address).ToList();
         var nodes = string.Join(", ", unanswered);
-        var detail = $"{result.Count} ended. These nodes did not answer within 1 s, or run a release that is too old: {nodes}.";
+        var detail = $"{result.Count} ended. These nodes did not answer within 1 s: {nodes}.";
         return new Refusal(PresenceErrorCode.Timeout, detail)
             .ToProblem(request.Context.Response)
             .With("ended", result.Count)

@@ -214,13 +214,7 @@ public sealed class ShardActorTests : VirtualClockTest
         _shard.Tell(
             new ReplicationInput.Replayed(
                 epoch,
-                [
-                    .. _runtime
-                        .Views[0]
-                        .Topic(Room)
-                        .GetByKey("alice")
-                        .Select(alice => new ReplayedPresence(alice, default, IsDisconnected: false)),
-                ],
+                [.. _runtime.Views[0].Topic(Room).GetByKey("alice").Select(alice => new ReplayedPresence(alice, IsDisconnected: false))],
                 IsLast: true
             )
         );

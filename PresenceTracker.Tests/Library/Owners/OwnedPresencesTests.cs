@@ -48,7 +48,7 @@ public sealed class OwnedPresencesTests
                             disconnected.Add(id);
                             break;
                         case 2:
-                            owned.Update(presence);
+                            owned.Update(presence, lease: null);
                             if (expected.ContainsKey(id))
                                 expected[id] = presence;
                             break;

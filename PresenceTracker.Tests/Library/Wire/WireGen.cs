@@ -93,17 +93,22 @@ internal static class WireGen
             Gen.Select(Record, Address, Versions, Text(255), Gen.Int[0, int.MaxValue], Proof)
                 .Select(
                     (self, target, versions, cluster, shards, proof) =>
-                        (MembershipMessage)new MembershipMessage.Hello(self, target, versions, cluster, shards, proof)
+                        (MembershipMessage)
+                            new MembershipMessage.Hello(self, target, versions, cluster, shards, proof) { Clock = ClockOf(self.Refutation) }
                 ),
             Gen.Select(Record, Address, Node.Array[0, 20], Number, Proof)
                 .Select(
                     (self, target, members, known, proof) =>
-                        (MembershipMessage)new MembershipMessage.Welcome(self, target, [.. members], known, proof)
+                        (MembershipMessage)
+                            new MembershipMessage.Welcome(self, target, [.. members], known, proof) { Clock = ClockOf(known) }
                 ),
             Gen.Select(Text(255), Text(255), Text(255))
                 .Select((setting, expected, received) => (MembershipMessage)new MembershipMessage.Refused(setting, expected, received)),
             Gen.Select(Number, Record, Updates, Root)
-                .Select((token, self, updates, root) => (MembershipMessage)new MembershipMessage.Ping(token, self, updates, root)),
+                .Select(
+                    (token, self, updates, root) =>
+                        (MembershipMessage)new MembershipMessage.Ping(token, self, updates, root) { Clock = ClockOf(token) }
+                ),
             Gen.Select(Number, Record, Node, Updates)
                 .Select(
                     (token, self, target, updates) => (MembershipMessage)new MembershipMessage.PingRequest(token, self, target, updates)
@@ -111,7 +116,7 @@ internal static class WireGen
             Gen.Select(Number, Record, Updates, Root, Address.Array[0, WireLimits.NeighborsMax])
                 .Select(
                     (token, self, updates, root, neighbors) =>
-                        (MembershipMessage)new MembershipMessage.Ack(token, self, updates, root, [.. neighbors])
+                        (MembershipMessage)new MembershipMessage.Ack(token, self, updates, root, [.. neighbors]) { Clock = ClockOf(token) }
                 ),
             Gen.Select(Number, Record, Updates)
                 .Select((token, self, updates) => (MembershipMessage)new MembershipMessage.Nack(token, self, updates)),
@@ -161,13 +166,14 @@ internal static class WireGen
         from owner in LeaseOwner
         from duration in Gen.OneOf(Gen.Const(0), Gen.Int[1_000, 86_400_000])
         from meta in Gen.Bool.SelectMany(hasValue => hasValue ? MetaObject.Select(meta => (Meta?)meta) : Gen.Const((Meta?)null))
-        from since in OptionalTime
+        from notAfter in Time
         from until in OptionalTime
         from isUpdate in meta is not null && duration > 0 ? Gen.Bool : Gen.Const(false)
         from isInvisible in Gen.Select(Gen.Bool, Gen.Bool).Select((hasValue, value) => hasValue ? value : (bool?)null)
         from joinTime in Gen.UInt
-        select new LeaseCall(new PresenceId(topic, key, owner), TimeSpan.FromMilliseconds(duration), meta, since, until, isUpdate)
+        select new LeaseCall(new PresenceId(topic, key, owner), TimeSpan.FromMilliseconds(duration), meta, until, isUpdate)
         {
+            NotAfter = notAfter,
             IsInvisible = duration > 0 ? isInvisible : null,
             Since = joinTime,
             ExpectedRef = isUpdate && joinTime % 2 == 0 ? new string('r', (int)(joinTime % 6)) : null,
@@ -200,6 +206,7 @@ internal static class WireGen
         {
             Ref = call.ExpectedRef is { Length: > 0 } kept ? kept : null,
             Retries = terms[1],
+            Stamps = StampsOf((ulong)call.Since),
             LeaveGrace = TimeSpan.FromMilliseconds(milliseconds[1]),
             Since = call.Since,
             IsInvisible = call.IsInvisible == true,
@@ -219,11 +226,12 @@ internal static class WireGen
                 ),
             AnyReplica.Select(replica => (LeaseMessage)new HandoverMessage.ProgressRequest(replica)),
             Gen.Select(AnyReplica, Number).Select((replica, context) => (LeaseMessage)new HandoverMessage.Progress(replica, context)),
-            Gen.Select(Number, Call.Array[0, 12]).Select((token, calls) => (LeaseMessage)new LeaseMessage.LeaseRequest(token, [.. calls])),
-            Gen.Select(Number, Gen.Enum<HolderAction>(), AnyPresenceId.Array[0, 12], Text(WireLimits.RemovalTextBytesMax))
+            Gen.Select(Number, Call.Array[0, 12], Time)
+                .Select((token, calls, clock) => (LeaseMessage)new LeaseMessage.LeaseRequest(token, [.. calls]) { Clock = clock }),
+            Gen.Select(Number, Gen.Enum<HolderAction>(), AnyPresenceId.Array[0, 12], Text(WireLimits.RemovalTextBytesMax), Time)
                 .Select(
-                    (token, action, ids, text) =>
-                        (LeaseMessage)new LeaseMessage.HolderRequest(token, new HolderCall(action, [.. ids], text))
+                    (token, action, ids, text, began) =>
+                        (LeaseMessage)new LeaseMessage.HolderRequest(token, new HolderCall(action, [.. ids], text) { Began = began })
                 ),
             Gen.Select(Number, Gen.OneOf(Result.Array[0, 12], Result.Array[WireLimits.LeaseCallsMax]), Time)
                 .Select((token, results, clock) => (LeaseMessage)new LeaseMessage.LeaseAnswer(token, [.. results], clock))
@@ -508,6 +516,7 @@ internal static class WireGen
                 {
                     SinceUnixSeconds = entry.Lease.Grace,
                     IsInvisible = dot % 3 == 0,
+                    Stamps = StampsOf(dot),
                     LoginStamp = dot % 2 == 0 && entry.Lease.Term == 0 ? entry.Lease.Grace : 0,
                     Attempt = dot % 5 < 2 && entry.Lease.Term == 0 ? new(dot, Endpoint: 1, Number: 2, uint.MaxValue) : default,
                 }
@@ -547,4 +556,12 @@ internal static class WireGen
             MembershipMessage.Announcement announcement => announcement.Self.Node.Address,
             _ => null,
         };
+
+    private static MonotonicTime ClockOf(ulong number) => new((long)(number >> 2));
+
+    // Unknown, equal or different.
+    private static LeaseStamps StampsOf(ulong number) =>
+        number % 3 == 0 ? default
+        : number % 3 == 1 ? LeaseStamps.All(ClockOf(number))
+        : new LeaseStamps(ClockOf(number), ClockOf(number / 2), ClockOf(number / 3));
 }

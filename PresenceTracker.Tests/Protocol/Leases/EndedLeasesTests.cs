@@ -2,7 +2,7 @@ namespace PresenceTracker.Tests.Protocol.Leases;
 
 /// <summary>
 /// Which ends of leases are remembered, and for how long. An end is an untrack of a lease. It is remembered in case the node that tracks
-/// the lease missed it. In a takeover, another node starts tracking the lease. That raises the lease's term.
+/// the lease missed it.
 /// </summary>
 public sealed class EndedLeasesTests
 {
@@ -58,27 +58,13 @@ public sealed class EndedLeasesTests
     }
 
     [Fact]
-    public void Forgetting_an_end_keeps_a_later_end_of_the_same_lease()
+    public void End_that_arrives_late_keeps_a_later_end_of_the_same_lease()
     {
-        End("alice", seconds: 1);
         End("alice", seconds: 2);
 
-        Assert.False(_ended.Forget(new LeaseEnd(Id("alice"), At(1))));
+        _ended.Add(new LeaseEnd(Id("alice"), At(1)), At(3));
+
         Assert.Equal(At(2), EndOf("alice"));
-        Assert.True(_ended.Forget(new LeaseEnd(Id("alice"), At(2))));
-        Assert.Null(EndOf("alice"));
-        Assert.True(_ended.IsEmpty);
-    }
-
-    [Fact]
-    public void End_does_not_apply_to_a_takeover_of_a_lease_that_was_tracked_again()
-    {
-        End("alice", seconds: 1);
-        _ended.TrackedAgain(Id("alice"), term: 3);
-
-        Assert.Equal([At(1), null], new[] { 3, 4 }.Select(term => _ended.EndOf(Id("alice"), term, At(2))?.At));
-        End("alice", seconds: 3);
-        Assert.Equal(At(3), _ended.EndOf(Id("alice"), term: 4, At(3))?.At);
     }
 
     private static MonotonicTime At(double seconds) => new(TimeSpan.FromSeconds(seconds).Ticks);
@@ -86,9 +72,9 @@ public sealed class EndedLeasesTests
     private static PresenceId Id(string key) => new("room:1", key, "lease:http");
 
     /// <returns>Whether another end was evicted to make room.</returns>
-    private bool End(string key, double seconds) => _ended.Add(new LeaseEnd(Id(key), At(seconds)));
+    private bool End(string key, double seconds) => _ended.Add(new LeaseEnd(Id(key), At(seconds)), At(seconds));
 
-    private MonotonicTime? EndOf(string key, double seconds = 4) => _ended.EndOf(Id(key), term: 1, At(seconds))?.At;
+    private MonotonicTime? EndOf(string key, double seconds = 4) => _ended.EndOf(Id(key), At(seconds));
 
     private List<MonotonicTime?> Ends(params string[] keys) => [.. keys.Select(key => EndOf(key))];
 }

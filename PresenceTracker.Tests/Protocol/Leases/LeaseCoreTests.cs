@@ -23,8 +23,7 @@ public sealed class LeaseCoreTests
         new(TrackStatus.NotTracked, null),
     ];
 
-    // The constructor uses two request tokens to read the peers' clocks. Both report the maximum value, so renewals get no deadline.
-    private readonly LeaseCore _core = new(Options, FirstToken - 2);
+    private readonly LeaseCore _core = new(Options, FirstToken);
 
     private MonotonicTime Now { get; set; } = new(TimeSpan.FromSeconds(500).Ticks);
 
@@ -32,18 +31,15 @@ public sealed class LeaseCoreTests
     {
         Feed(new LeaseInput.PeerUp(B));
         Feed(new LeaseInput.PeerUp(C));
-        foreach (var peer in new[] { B, C })
-        {
-            AnswerWithClock(peer, RequestSentTo(peer, [Calls[1]]), new MonotonicTime(long.MaxValue));
-        }
     }
 
     [Fact]
     public void Request_is_sent_once_with_a_timer_and_completed_by_the_answer()
     {
+        ImmutableArray<LeaseCall> withDeadline = [Calls[0] with { RenewUntil = Now + Options.AnswerWait }, Calls[1]];
         Assert.Equal(
             [
-                new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseRequest(FirstToken, Calls)),
+                new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseRequest(FirstToken, withDeadline)),
                 new LeaseEffect.ScheduleTimer(FirstToken, TimeSpan.FromSeconds(1)),
             ],
             Feed(new LeaseInput.Asked(1, B, Calls)),
@@ -55,10 +51,11 @@ public sealed class LeaseCoreTests
     }
 
     [Fact]
-    public void Renewal_carries_the_callers_deadline_on_the_holders_clock()
+    public void Renewal_carries_the_callers_deadline_on_an_older_holders_clock()
     {
+        Feed(OlderPeerUp(B));
         var clock = new MonotonicTime(TimeSpan.FromSeconds(20).Ticks);
-        var request = RequestSentTo(B, Calls);
+        var request = RequestSentTo(B, [Calls[1]]);
         Now += TimeSpan.FromSeconds(0.25);
         AnswerWithClock(B, request, clock);
         Now += TimeSpan.FromSeconds(2);
@@ -66,23 +63,21 @@ public sealed class LeaseCoreTests
         // The time since the clock was requested, plus the timeout of 1 s, plus 5% for clock drift.
         var until = clock + (TimeSpan.FromSeconds(0.25 + 2 + 1) * 1.05);
         Assert.Equal<LeaseCall>([Calls[0] with { RenewUntil = until }, Calls[1]], RequestSentTo(B, Calls).Calls);
-        Assert.Equal<LeaseCall>(Calls, RequestSentTo(C, Calls).Calls);
 
         Feed(new LeaseInput.PeerGone(B));
-        Feed(new LeaseInput.PeerUp(B));
+        Feed(OlderPeerUp(B));
         Assert.Equal<LeaseCall>([Calls[0] with { RenewUntil = until }, Calls[1]], RequestSentTo(B, Calls).Calls);
     }
 
     [Fact]
-    public void Only_renewals_wait_for_a_first_reading_of_the_holders_clock()
+    public void Only_renewals_wait_for_a_first_reading_of_an_older_holders_clock()
     {
-        Feed(new LeaseInput.PeerGone(B, MayReturn: false));
-        Feed(new LeaseInput.PeerUp(B));
-        Assert.Equal<LeaseCall>([Calls[1]], RequestSentTo(B, [Calls[1]]).Calls);
+        Feed(OlderPeerUp(B));
+        Assert.Equal<LeaseCall>([Calls[1]], RequestSentTo(B, [Calls[1] with { NotAfter = Now + LeaseClock.CallDelayMax }]).Calls);
 
         // To read the holder's clock, the core sends a call that has no effect: end the lease unless it was renewed since time zero.
         var clockRequest = RequestSentTo(B, Calls);
-        Assert.Equal<LeaseCall>([LeaseCall.EndAgain(Calls[0].Id, default)], clockRequest.Calls);
+        Assert.Equal<LeaseCall>([EndAgain(Calls[0].Id, default)], clockRequest.Calls);
 
         var clock = new MonotonicTime(TimeSpan.FromSeconds(20).Ticks);
         Now += TimeSpan.FromSeconds(0.25);
@@ -94,11 +89,10 @@ public sealed class LeaseCoreTests
     }
 
     [Fact]
-    public void Request_is_unanswered_if_the_holder_does_not_report_its_clock()
+    public void Request_is_unanswered_if_an_older_holder_does_not_report_its_clock()
     {
-        Feed(new LeaseInput.PeerGone(B, MayReturn: false));
-        Feed(new LeaseInput.PeerUp(B));
-        var clockRequest = RequestSentTo(B, Calls);
+        Feed(OlderPeerUp(B));
+        var clockRequest = RequestSentTo(B, [Calls[0]]);
 
         Assert.Equal(
             [new LeaseEffect.RequestCompleted(9, LeaseOutcome.Unanswered, default)],
@@ -110,16 +104,28 @@ public sealed class LeaseCoreTests
     [Fact]
     public void Clock_reading_is_discarded_when_a_new_process_takes_the_address()
     {
+        Feed(OlderPeerUp(B));
+        AnswerWithClock(B, RequestSentTo(B, [Calls[1]]), Now);
         var next = B with { Incarnation = new Incarnation(2, 2) };
-        Feed(new LeaseInput.PeerUp(next));
+        Feed(OlderPeerUp(next));
 
-        Assert.Equal<LeaseCall>([LeaseCall.EndAgain(Calls[0].Id, default)], RequestSentTo(next, Calls).Calls);
+        Assert.Equal<LeaseCall>([EndAgain(Calls[0].Id, default)], RequestSentTo(next, Calls).Calls);
+    }
+
+    [Fact]
+    public void Unanswered_end_is_repeated_with_its_time_and_the_renewal_is_not()
+    {
+        var end = Calls[1] with { NotAfter = Now };
+        var request = RequestSentTo(B, [Calls[0], end]);
+        Now += Options.AnswerWait;
+
+        Assert.Equal<LeaseCall>([end], Request(Feed(new LeaseInput.AnswerOverdue(request.Token))).Calls);
     }
 
     [Fact]
     public void Request_times_out_and_a_late_answer_is_ignored()
     {
-        Feed(new LeaseInput.Asked(1, B, Calls));
+        Feed(new LeaseInput.Asked(1, B, [Calls[0], Calls[0]]));
 
         Assert.Equal(
             [new LeaseEffect.RequestCompleted(1, LeaseOutcome.Unanswered, default)],
@@ -336,13 +342,27 @@ public sealed class LeaseCoreTests
     }
 
     [Fact]
-    public void End_is_resent_with_its_time_on_the_holders_clock()
+    public void End_is_resent_with_its_time_in_one_request()
     {
+        var ended = new LeaseEnd(Id("alice"), Now);
+        Now += TimeSpan.FromSeconds(10);
+
+        var request = Request(Feed(new LeaseInput.ResendLeaseEnds(B, [ended])));
+
+        Assert.Equal<LeaseCall>([EndAgain(ended.Id, ended.At)], request.Calls);
+        Assert.Empty(Feed(AnswerToResentEnd(request.Token, TrackStatus.Untracked, Now)));
+        Assert.Equal(0, _core.OutstandingCount);
+    }
+
+    [Fact]
+    public void End_is_resent_with_its_time_on_an_older_holders_clock()
+    {
+        Feed(OlderPeerUp(B));
         var ended = new LeaseEnd(Id("alice"), Now);
         Now += TimeSpan.FromSeconds(10);
         Assert.Equal(
             [
-                new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseRequest(FirstToken, [LeaseCall.EndAgain(Id("alice"), default)])),
+                new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseRequest(FirstToken, [EndAgain(Id("alice"), default)])),
                 new LeaseEffect.ScheduleTimer(FirstToken, TimeSpan.FromSeconds(1)),
             ],
             Feed(new LeaseInput.ResendLeaseEnds(B, [ended])),
@@ -357,8 +377,8 @@ public sealed class LeaseCoreTests
         var second = Feed(AnswerToResentEnd(FirstToken, TrackStatus.AlreadyTracked, clock));
         Assert.Equal(
             [
-                new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseRequest(FirstToken + 1, [LeaseCall.EndAgain(Id("alice"), since)])),
-                new LeaseEffect.ScheduleTimer(FirstToken + 1, TimeSpan.FromSeconds(1)),
+                new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseRequest(FirstToken + 1, [EndAgain(Id("alice"), since)])),
+                new LeaseEffect.ScheduleTimer(FirstToken + 1, TimeSpan.FromSeconds(0.5)),
             ],
             second,
             IsSameEffect
@@ -368,19 +388,15 @@ public sealed class LeaseCoreTests
         Assert.Equal(0, _core.OutstandingCount);
     }
 
-    [Theory]
-    [InlineData(TrackStatus.NotTracked, 1_000)]
-    [InlineData(TrackStatus.AlreadyTracked, 1)]
-    public void End_is_resent_only_for_held_leases_and_never_with_a_negative_time(TrackStatus status, int clockSeconds)
+    [Fact]
+    public void End_from_before_an_older_holders_start_is_not_resent_with_a_negative_time()
     {
-        Feed(new LeaseInput.ResendLeaseEnds(B, [new LeaseEnd(Id("alice"), default)]));
+        Feed(OlderPeerUp(B));
+        Feed(new LeaseInput.ResendLeaseEnds(B, [new LeaseEnd(Id("alice"), Now + TimeSpan.FromSeconds(-2))]));
 
-        var effects = Feed(AnswerToResentEnd(FirstToken, status, new MonotonicTime(TimeSpan.FromSeconds(clockSeconds).Ticks)));
+        var effects = Feed(AnswerToResentEnd(FirstToken, TrackStatus.AlreadyTracked, new MonotonicTime(TimeSpan.TicksPerSecond)));
 
-        Assert.Equal(
-            status == TrackStatus.NotTracked ? [] : [LeaseCall.EndAgain(Id("alice"), default)],
-            effects.OfType<LeaseEffect.SendMessage>().SelectMany(sent => ((LeaseMessage.LeaseRequest)sent.Message).Calls)
-        );
+        Assert.Equal<LeaseCall>([EndAgain(Id("alice"), default)], Request(effects).Calls);
     }
 
     [Fact]
@@ -417,6 +433,10 @@ public sealed class LeaseCoreTests
         Assert.Contains(Feed(new LeaseInput.AnswerOverdue(FirstToken)), effect => effect is LeaseEffect.SendMessage);
         Assert.Equal(3, _core.OutstandingCount);
     }
+
+    private static LeaseInput OlderPeerUp(NodeId peer) => new LeaseInput.PeerUp(peer) { IsOlder = true };
+
+    private static LeaseCall EndAgain(PresenceId id, MonotonicTime at) => LeaseCall.End(id) with { NotAfter = at };
 
     private static LeaseInput AnswerToResentEnd(ulong token, TrackStatus status, MonotonicTime clock) =>
         new LeaseInput.MessageReceived(B, new LeaseMessage.LeaseAnswer(token, [new TrackResult(status, null)], clock));

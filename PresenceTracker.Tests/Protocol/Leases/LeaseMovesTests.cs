@@ -62,12 +62,13 @@ public sealed class LeaseMovesTests
         TrackOnA();
         _cluster.Isolate(A);
         B.Renew();
+        _cluster.Run(TimeSpan.FromMilliseconds(0.1));
         C.Renew();
         _cluster.Run(Second - TimeSpan.FromMilliseconds(1));
         Assert.All(_cluster.Nodes, node => Assert.Empty(node.Events));
         _cluster.Run(ReplicationTime);
 
-        // Both have term 2, and the higher node id wins.
+        // Both have term 2, and the later renewal wins.
         Assert.Equal([(A.Id, 1), (C.Id, 2)], B.Listed.Select(presence => (presence.Node, presence.Term)).Order());
         Heal();
 
@@ -108,7 +109,7 @@ public sealed class LeaseMovesTests
     }
 
     [Fact]
-    public void End_sent_to_a_dead_holder_is_unanswered_and_the_lease_expires()
+    public void End_sent_to_a_silent_holder_is_unanswered_and_applies_when_the_holder_responds()
     {
         TrackOnA();
         _cluster.Isolate(A);
@@ -120,9 +121,9 @@ public sealed class LeaseMovesTests
         Assert.Equal(TrackStatus.Unanswered, ended);
 
         _cluster.Heal();
-        _cluster.Run(LeaseCluster.Duration);
+        _cluster.Run(2 * Second);
 
-        Assert.All(_cluster.Nodes, node => Assert.Equal(LeaveReason.LeaseExpired, Assert.Single(node.Events).Reason));
+        Assert.All(_cluster.Nodes, node => Assert.Equal(LeaveReason.Untracked, Assert.Single(node.Events).Reason));
     }
 
     [Fact]
@@ -162,10 +163,8 @@ public sealed class LeaseMovesTests
     }
 
     /// <summary>The next renewal must arrive before the remaining lease expires. Otherwise it tracks the lease again.</summary>
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Renewal_at_a_holder_that_is_about_to_yield_does_not_extend_the_lease(bool isNextInTime)
+    [Fact]
+    public void Renewal_at_the_old_holder_wins_over_an_earlier_takeover_after_a_partition()
     {
         const int SecondsLeft = 8;
         TrackOnAAndIsolateIt();
@@ -174,23 +173,13 @@ public sealed class LeaseMovesTests
         A.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
         _cluster.Run((LeaseCluster.Duration / 2) - (SecondsLeft * Second));
         A.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
-        _cluster.Heal();
-        _cluster.RunUntil(() => A.Listed.All(presence => presence.Node == C.Id), "the old holder yields");
-        Assert.Equal((C.Id, 2), OnlyHolder());
+        var expiresAt = _cluster.Now + LeaseCluster.Duration;
+        Heal();
 
-        if (isNextInTime)
-            A.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
-        _cluster.Run(SecondsLeft * Second);
-        if (isNextInTime)
-        {
-            Assert.Equal((C.Id, 2), OnlyHolder());
-            return;
-        }
-
+        _cluster.Run(expiresAt - _cluster.Now - Second);
+        Assert.Equal((A.Id, 3), OnlyHolder());
+        _cluster.Run(2 * Second);
         AssertNotListed();
-        A.Renew(status => Assert.Equal(TrackStatus.Tracked, status));
-        _cluster.Run(ReplicationTime);
-        Assert.Equal(A.Id, OnlyHolder().Node);
     }
 
     [Theory]

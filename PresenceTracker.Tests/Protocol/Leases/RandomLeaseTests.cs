@@ -47,7 +47,7 @@ public sealed class RandomLeaseTests(ITestOutputHelper output)
             cluster.Run(TimeSpan.FromMilliseconds(cluster.Random(4) == 0 ? cluster.Random(5_000) : cluster.Random(50)));
         }
 
-        // A renewal at a holder that is about to yield has no effect, so the lease may expire before the next renewal.
+        // The partitions can have lasted longer than the lease.
         cluster.Heal();
         cluster.RunUntilConnected();
         cluster.Nodes[0].Renew();
@@ -87,15 +87,9 @@ public sealed class RandomLeaseTests(ITestOutputHelper output)
             cluster.Run(RoundTripTime + TimeSpan.FromMilliseconds(cluster.Random(4) == 0 ? cluster.Random(9_000) : 0));
         }
 
-        // Less than one lease duration has passed, so nothing has expired. If both sides of a partition tracked the lease,
-        // the earlier presence may win.
+        // Less than one lease duration has passed, so nothing has expired.
         cluster.Heal();
         cluster.RunUntilConnected();
-        if (isKept == true)
-        {
-            cluster.Nodes[0].Renew();
-            cluster.Run(5 * Second);
-        }
 
         var listed = cluster.Nodes.Select(node => string.Join(", ", node.Listed.Select(presence => presence.Ref))).Distinct().ToList();
         Assert.True(

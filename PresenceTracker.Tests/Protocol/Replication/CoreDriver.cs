@@ -14,7 +14,13 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
 
     public CoreDriver(int epoch = 0, PublishedState? before = null, ReplicationOptions? options = null)
     {
-        _core = new ReplicationCore(options ?? new ReplicationOptions(), new ReplicaId(Self, 0, epoch), before ?? PublishedState.Empty);
+        Clock = new LeaseClock(new MonotonicTime(TimeSpan.TicksPerDay), () => Now - default(MonotonicTime));
+        _core = new ReplicationCore(
+            options ?? new ReplicationOptions(),
+            new ReplicaId(Self, 0, epoch),
+            before ?? PublishedState.Empty,
+            Clock
+        );
         StartEffects = Feed(new ReplicationInput.Started());
     }
 
@@ -25,6 +31,8 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
     public static NodeRecord PeerRecord { get; } = new(Other, 0, []);
 
     public static ReplicaId PeerReplica { get; } = new(Other, 0, 0);
+
+    public LeaseClock Clock { get; }
 
     /// <summary>The effects that the core produced when it started.</summary>
     public IReadOnlyList<ReplicationEffect> StartEffects { get; }

@@ -46,7 +46,8 @@ public sealed class InvisiblePresenceTests
             .OfType<WriteStep.Local>()
             .First();
 
-        Assert.Equal(renewal with { IsInvisible = true }, Assert.Single(takeover.Operations));
+        var written = new CoreDriver().Write([.. takeover.Operations]).OfType<ReplicationEffect.Written>().Single();
+        Assert.True(Assert.Single(written.Results).Presence!.IsInvisible);
     }
 
     private static WriteOperation.Track TrackInvisible(PresenceId id) =>

@@ -28,8 +28,8 @@ public sealed class LeaseEndTests
         core.Advance(Second);
         var renewed = Written(core.Write(Track));
 
-        Assert.Equal(TrackStatus.AlreadyTracked, Expire(core, tracked.RenewedAt));
-        Assert.Equal(TrackStatus.Untracked, Expire(core, renewed.RenewedAt));
+        Assert.Equal(TrackStatus.AlreadyTracked, Expire(core, tracked.Lease!.RenewedAt));
+        Assert.Equal(TrackStatus.Untracked, Expire(core, renewed.Lease!.RenewedAt));
     }
 
     [Fact]
@@ -45,13 +45,13 @@ public sealed class LeaseEndTests
         core.Feed(
             new ReplicationInput.Replayed(
                 1,
-                [new ReplayedPresence(renewed.Presence!, renewed.RenewedAt, IsDisconnected: false)],
+                [new ReplayedPresence(renewed.Presence!, IsDisconnected: false) { Lease = renewed.Lease }],
                 IsLast: true
             )
         );
 
-        Assert.Equal(TrackStatus.AlreadyTracked, Expire(core, tracked.RenewedAt));
-        Assert.Equal(TrackStatus.Untracked, Expire(core, renewed.RenewedAt));
+        Assert.Equal(TrackStatus.AlreadyTracked, Expire(core, tracked.Lease!.RenewedAt));
+        Assert.Equal(TrackStatus.Untracked, Expire(core, renewed.Lease!.RenewedAt));
     }
 
     [Fact]
@@ -112,7 +112,7 @@ public sealed class LeaseEndTests
         core.Feed(new MembershipEffect.NodeDown(Other));
         core.Write(new WriteOperation.EndLease(Lease));
         var taken = Written(core.Write(new WriteOperation.Track(Lease, "r2", Meta.Empty, TimeSpan.Zero, OrUpdate: true, Second)));
-        core.Write(new WriteOperation.Expire(Lease, taken.RenewedAt));
+        core.Write(new WriteOperation.Expire(Lease, taken.Lease!.RenewedAt));
 
         Assert.Equal([Lease], ResentEnds(core.Feed(new MembershipEffect.NodeReturned(PeerRecord))));
     }
@@ -135,7 +135,12 @@ public sealed class LeaseEndTests
                     To: 1,
                     AsOf: 1,
                     LatestVersion: 1,
-                    [new Presence(PeerReplica, 1, Lease, "r2", Meta.Empty, Second, term: 2)],
+                    [
+                        new Presence(PeerReplica, 1, Lease, "r2", Meta.Empty, Second, term: 2)
+                        {
+                            Stamps = LeaseStamps.All(core.Clock.Next()),
+                        },
+                    ],
                     []
                 ),
                 Other,

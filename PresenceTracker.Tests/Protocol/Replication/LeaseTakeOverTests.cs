@@ -43,23 +43,25 @@ public sealed class LeaseTakeOverTests
     }
 
     [Theory]
-    [InlineData(40, TrackStatus.NotTracked)]
-    [InlineData(55, TrackStatus.Tracked)]
-    public void An_offer_with_the_holders_term_wins_unless_the_holder_has_a_later_renewal(int remainingSeconds, TrackStatus expected)
+    [InlineData(40, 50)]
+    [InlineData(55, 55)]
+    public void An_offer_with_the_holders_term_wins_unless_the_holder_has_a_later_renewal(int remainingSeconds, int expectedSeconds)
     {
         var term = Write(Offer(expiresIn: Minute)).Presence!.Term;
         _core.Advance(TimeSpan.FromSeconds(10));
         var lease = Offer(TimeSpan.FromSeconds(remainingSeconds)).Lease with { Term = term };
 
-        Assert.Equal(expected, Write(new WriteOperation.TakeOver(lease, "next", Until: _core.Now)).Result.Status);
+        var held = Write(new WriteOperation.TakeOver(lease, "next", Until: _core.Now)).Lease!;
+
+        Assert.Equal(TimeSpan.FromSeconds(expectedSeconds), held.RenewedAt + held.Duration - _core.Now);
     }
 
     [Fact]
     public void A_request_for_the_clock_does_not_end_a_lease_that_is_older_than_the_clock()
     {
-        Assert.True(Write(Offer(expiresIn: Minute / 2)).RenewedAt.Ticks < 0);
+        Assert.True(Write(Offer(expiresIn: Minute / 2)).Lease!.RenewedAt.Ticks < 0);
 
-        Assert.Equal(TrackStatus.AlreadyTracked, Write(new WriteOperation.EndLeaseAgain(Lease, UnrenewedSince: default)).Result.Status);
+        Assert.Equal(TrackStatus.AlreadyTracked, Write(OlderPeerClock.Probe(Lease).ToOperation(() => "")).Result.Status);
     }
 
     private WriteOperation.TakeOver Offer(TimeSpan expiresIn) =>

@@ -412,7 +412,6 @@ public sealed class ReplicationCoreTests
             [
                 new ReplayedPresence(
                     new Presence(new ReplicaId(Self, Shard: 0, Epoch: 0), 1, Id("alice"), "ref of alice", Meta.Empty, TimeSpan.Zero),
-                    default,
                     IsDisconnected: false
                 ),
             ],

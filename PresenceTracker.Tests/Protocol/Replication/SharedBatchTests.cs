@@ -26,7 +26,7 @@ public sealed class SharedBatchTests
             (new TrackResult(TrackStatus.Updated, "r2"), $"{Away}"),
             (answers[0].Results[0].Result, $"{answers[0].Results[0].Presence!.Meta}")
         );
-        Assert.Equal(new WriteResult(new TrackResult(TrackStatus.Untracked, null), null, default), answers[1].Results[0]);
+        Assert.Equal(new WriteResult(new TrackResult(TrackStatus.Untracked, null), null), answers[1].Results[0]);
         var diff = Assert.Single(Assert.Single(effects.OfType<ReplicationEffect.Publish>()).Batch.Diffs);
         Assert.Equal([PresenceEventKind.Updated, PresenceEventKind.Left], diff.Events.Select(change => change.Kind));
         Assert.Empty(diff.After);

@@ -100,7 +100,7 @@ internal sealed class LawCatchUp
         }
     }
 
-    private void Track(string key) => Origin.Track(new PresenceId("t0", key, "p"), LawWorld.Metas[0]);
+    private void Track(string key) => Origin.Track(new PresenceId("t0", key, "p" + LawWorld.Padding), LawWorld.Metas[0]);
 
     private void Update()
     {

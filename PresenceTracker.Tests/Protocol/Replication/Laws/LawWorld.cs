@@ -8,16 +8,19 @@ namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 internal sealed class LawWorld
 {
     public const int Shard = 0;
-    public const int EntryBytes = 65;
+    public const int EntryBytes = 93;
     public const int RemovalBytes = 26;
 
-    private const string OwnerWithGrace = "g1";
+    /// <summary>As long as the term and the stamps of a lease, so that all entries have the same size.</summary>
+    public const string Padding = "----------------------------";
+
+    private const string OwnerWithGrace = "g1" + Padding;
     private const string Lease = "l1";
 
     public static readonly Meta[] Metas = [.. Enumerable.Range(0, 10).Select(i => Meta.TryParse($$"""{"v":{{i}}}""", out _)!)];
 
     // An owner with a leave grace, a plain owner, and a lease.
-    private static readonly string[] Owners = [OwnerWithGrace, "p1", Lease];
+    private static readonly string[] Owners = [OwnerWithGrace, "p1" + Padding, Lease];
 
     private readonly SortedDictionary<ReplicaId, ReplicaHistory> _histories = [];
     private readonly LawNetwork _network;

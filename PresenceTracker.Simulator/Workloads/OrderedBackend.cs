@@ -1,0 +1,135 @@
+namespace PresenceTracker.Simulator.Workloads;
+
+/// <summary>A backend that makes a few random calls for one lease, each through a random node, and records them.</summary>
+/// <param name="anyNode">Returns a node that takes a call now.</param>
+internal sealed class OrderedBackend(SimulatedCluster cluster, PresenceId id, Func<SimulatedNode> anyNode, Prng prng)
+{
+    /// <summary>Longer than any series of calls, so that a lease expires only after its last call.</summary>
+    public static readonly TimeSpan ShortDuration = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan LongDuration = TimeSpan.FromHours(1);
+    private static readonly CallKind[] Mix = [CallKind.Put, CallKind.Put, CallKind.End, .. Enum.GetValues<CallKind>()];
+
+    private readonly List<RecordedCall> _calls = [];
+    private readonly List<RecordedCall> _allowedAfterEnd = [];
+    private int _lastMeta;
+    private int _copies;
+    private bool _hasEnded;
+    private bool _wasHidden;
+
+    private enum CallKind
+    {
+        Put,
+        PutWithoutVisibility,
+        Renew,
+        Update,
+        SetVisibility,
+        End,
+        Remove,
+    }
+
+    public PresenceId Id => id;
+
+    public List<RecordedCall> Calls => _hasEnded ? [.. _calls, .. _allowedAfterEnd] : _calls;
+
+    /// <summary>How many calls have begun or are about to, and have not returned.</summary>
+    public int Pending { get; private set; }
+
+    /// <summary>Makes the calls. Most follow the previous one as soon as that has returned, and some do not wait for it.</summary>
+    public void Start(int count)
+    {
+        Pending = count;
+        Call(CallKind.Put, remaining: count - 1);
+    }
+
+    private void Call(CallKind kind, int remaining)
+    {
+        var (node, waits, wasAnyPaused) = (anyNode(), prng.Chance(0.85), IsAnyPaused());
+        var gap = TimeSpan.FromMilliseconds(prng.Pick<double>([0, 0, 0, 2, 20, 300]) * prng.NextDouble());
+        var meta = Meta.TryParse($$"""{"v":{{++_lastMeta}}}""", out _)!;
+        var (isInvisible, duration) = (prng.Chance(0.3), prng.Chance(0.2) ? ShortDuration : LongDuration);
+        var call = new RecordedCall($"{node}: {kind} {meta} invisible={isInvisible} {duration}", cluster.Events.Elapsed, Returned: null)
+        {
+            IsListed = kind == CallKind.Update ? null : kind is not (CallKind.End or CallKind.Remove) && duration == LongDuration,
+            Meta = kind is CallKind.Put or CallKind.PutWithoutVisibility or CallKind.Renew or CallKind.Update ? $"{meta}" : null,
+            IsInvisible = kind is CallKind.Put or CallKind.Renew or CallKind.SetVisibility ? isInvisible : null,
+            IsEnd = kind is CallKind.End or CallKind.Remove,
+        };
+        (_hasEnded, _wasHidden) = (_hasEnded || call.IsEnd, _wasHidden || call.IsInvisible == true);
+        cluster.Trace.Write(node, $"{id.Key} calls {call.Description}");
+
+        var track = new WriteOperation.Track(id, node.NextRef(), meta, TimeSpan.Zero, OrUpdate: kind != CallKind.Renew, duration);
+        WriteOperation operation = kind switch
+        {
+            CallKind.Update => new WriteOperation.Update(id, track.Ref, meta, Lease: duration),
+            CallKind.SetVisibility => new WriteOperation.Renew(id, track.Ref, Meta: null, Lease: duration) { IsInvisible = isInvisible },
+            CallKind.End => new WriteOperation.EndLease(id),
+            _ => track with { IsInvisible = call.IsInvisible },
+        };
+        if (kind == CallKind.Remove)
+            node.Forwarding.Order(HolderAction.Remove, id.Owner, (_, isDone) =>
+                Return(isDone ? TrackStatus.Untracked : TrackStatus.Unanswered)
+            );
+        else
+            node.Forwarding.Write([operation], results => Return(results![0].Status));
+        if (!waits)
+            CallNext();
+
+        void Return(TrackStatus status)
+        {
+            // An update misses a lease that its node neither lists nor can ask for.
+            var hasMissed = status == TrackStatus.NotTracked && !call.IsEnd && (wasAnyPaused || IsAnyPaused());
+            var returned = call with { Returned = cluster.Events.Elapsed, HasFailed = status == TrackStatus.Unanswered || hasMissed };
+            Record(kind, returned with { Description = $"{call.Description} {status}" }, status, node);
+            cluster.Trace.Write(node, $"{id.Key} returns {_calls[^1]}");
+            Pending--;
+            if (waits)
+                CallNext();
+        }
+
+        void CallNext()
+        {
+            if (remaining > 0)
+                cluster.Events.After(gap, () => Call(prng.Pick(Mix), remaining - 1));
+        }
+    }
+
+    private bool IsAnyPaused() => cluster.Running.Any(node => node.IsPaused);
+
+    // Besides the call, this records what it may leave in the parts that it does not write, within the limits in guarantees.md.
+    private void Record(CallKind kind, RecordedCall call, TrackStatus status, SimulatedNode node)
+    {
+        var allowed = new RecordedCall("allowed", call.Began, call.Returned) { HasFailed = true };
+        var isNew = status == TrackStatus.Tracked;
+
+        // If two nodes have tracked the lease, a renewal can reach one copy before the end does, and keeps it.
+        var mayKeepEndedCopy = _hasEnded && _copies > 1 && status != TrackStatus.NotTracked;
+        if (mayKeepEndedCopy && (kind == CallKind.SetVisibility || (kind == CallKind.Renew && !isNew)))
+            _calls.AddRange([.. _calls.Select(earlier => allowed with { Meta = earlier.Meta })]);
+        if (mayKeepEndedCopy && kind == CallKind.PutWithoutVisibility && !isNew)
+            _calls.AddRange([.. _calls.Select(earlier => allowed with { IsInvisible = earlier.IsInvisible })]);
+
+        // A new lease is visible, or inherits the invisibility of the ended one.
+        if (kind == CallKind.PutWithoutVisibility && isNew)
+        {
+            (_copies == 0 ? _calls : _allowedAfterEnd).Add(allowed with { IsInvisible = false });
+            _allowedAfterEnd.Add(allowed with { IsInvisible = _wasHidden });
+        }
+
+        // A renewal writes its meta only if it finds no lease. A stopping node also returns Tracked for a renewal that it passes on.
+        if (kind == CallKind.Renew && isNew && node.ShardOf(id.Topic).Core.Leases.Handover is not null)
+        {
+            _calls.Add(allowed with { Meta = call.Meta });
+            call = call with { Meta = null };
+        }
+
+        _copies += isNew ? 1 : 0;
+        _calls.Add(
+            call with
+            {
+                Meta = kind == CallKind.Renew && !isNew ? null : call.Meta,
+                IsListed = kind == CallKind.SetVisibility && status == TrackStatus.NotTracked ? null : call.IsListed,
+            }
+        );
+    }
+}

@@ -1,0 +1,21 @@
+using PresenceTracker.Simulator;
+
+namespace PresenceTracker.Tests.Simulator;
+
+public sealed class LeaseOrderSimulationTests
+{
+    [Fact]
+    [Trait(Suite.Name, Suite.Sampled)]
+    public void The_later_call_wins_despite_delays_pauses_handovers_and_wrong_clocks()
+    {
+        var seeds = Enumerable.Range(1, LongTests.AreOn ? 1_000 : 30).Select(number => (ulong)number * LeaseOrderSimulation.SeedInterval);
+
+        Assert.All(seeds, AssertPasses);
+    }
+
+    private static void AssertPasses(ulong seed)
+    {
+        var report = LeaseOrderSimulation.Run(seed);
+        Assert.True(report.HasPassed, $"{report.Failure}\ndotnet run --project PresenceTracker.Simulator -- replay --seed {seed} --trace");
+    }
+}
