@@ -1,0 +1,101 @@
+using PresenceTracker.Simulator.Histories;
+
+namespace PresenceTracker.Tests.Leases;
+
+/// <summary>What a backend sees of a lease's order, and of a silent bystander, through the HTTP API.</summary>
+public sealed class LeaseHttpTests : LeaseClusterTest
+{
+    private const string AbsentKey = "/api/presences?key=absent";
+
+    private static readonly string AbsentLease = WebServer.PathOf(Room, "absent", "");
+
+    [Fact]
+    public async Task The_second_put_through_another_server_decides_the_meta_and_the_visibility()
+    {
+        var one = await StartServerAsync(seed: null, SlowPushes);
+        var other = await StartServerAsync(one.Tracker, SlowPushes);
+        await Time.AdvanceAsync(Seconds(3));
+        (HubApp, HubApp, bool)[] cases = [(one, other, true), (one, other, false), (other, one, true), (other, one, false)];
+
+        foreach (var (index, (first, second, hides)) in cases.Index())
+        {
+            var key = $"user{index}";
+            await Time.RunAsync(first.PutAsync(Room, $"opens-the-window{index}"));
+            RecordedCall[] calls = [await PutAsync(first, key, """{"n":1}""", !hides), await PutAsync(second, key, """{"n":2}""", hides)];
+            await Time.AdvanceAsync(Seconds(5));
+
+            Assert.All([one.Tracker, other.Tracker], node =>
+            {
+                var listed = node.GetByKey(key).Concat(node.GetInvisibleByKey(key));
+                Assert.Null(LeaseOrderRule.FindViolation(calls, [.. listed.Select(it => new ShownLease($"{it.Meta}", it.IsInvisible))]));
+            });
+        }
+    }
+
+    [Fact]
+    public async Task An_absent_lease_returns_404_and_an_absent_key_200_while_a_link_is_broken()
+    {
+        var (server, _) = await StartWithBrokenLinkAsync();
+        Assert.Equal(HttpStatusCode.NotFound, (await DeleteAsync(server, AbsentLease, Seconds(1.1))).Status);
+
+        for (var elapsed = 0; elapsed < 45; elapsed += 5)
+        {
+            Assert.Equal(HttpStatusCode.NotFound, (await DeleteAsync(server, AbsentLease, AtOnce)).Status);
+            Assert.Equal((HttpStatusCode.OK, """{"ended":0}"""), await DeleteAsync(server, AbsentKey, AtOnce));
+            await Time.AdvanceAsync(Seconds(5));
+        }
+    }
+
+    [Fact]
+    public async Task A_removal_by_key_returns_503_only_if_it_has_itself_waited_for_the_silent_node()
+    {
+        var (server, silent) = await StartWithBrokenLinkAsync();
+
+        var (status, body) = await DeleteAsync(server, AbsentKey, Seconds(1.1));
+
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, status);
+        Assert.Equal([silent.Self.Address], JsonNode.Parse(body)!["unanswered"]!.AsArray().GetValues<string>());
+        Assert.Equal((HttpStatusCode.OK, """{"ended":0}"""), await DeleteAsync(server, AbsentKey, AtOnce));
+    }
+
+    // The other nodes reach both ends of the link, so neither is marked down.
+    private async Task<(HubApp Server, Tracker Silent)> StartWithBrokenLinkAsync()
+    {
+        var (seed, _, silent) = await StartAsync();
+        var server = await StartServerAsync(seed);
+        await Time.AdvanceAsync(Seconds(3));
+        InMemoryTransport.Of(server.Tracker).Partition(InMemoryTransport.Of(silent));
+        return (server, silent);
+    }
+
+    private Task<HubApp> StartServerAsync(Tracker? seed, string hocon = "") =>
+        StartAppAsync(services =>
+        {
+            WebServer.UseDefaultForwardingTimeout(services);
+            services.Configure<PresenceTrackerOptions>(options =>
+            {
+                options.Hocon += hocon;
+                if (seed is not null)
+                    options.Seeds.Add(seed.Self.Address);
+            });
+        });
+
+    private async Task<RecordedCall> PutAsync(HubApp server, string key, string meta, bool isInvisible)
+    {
+        await Time.AdvanceAsync(TimeSpan.FromMilliseconds(1));
+        var began = Time.GetElapsedTime(0);
+        await Time.RunAsync(server.PutAsync(Room, key, meta, isInvisible ? "?lease=1h&invisible=true" : "?lease=1h"));
+        return new RecordedCall($"PUT {meta}", began, Time.GetElapsedTime(0))
+        {
+            IsListed = true,
+            Meta = meta,
+            IsInvisible = isInvisible,
+        };
+    }
+
+    private async Task<(HttpStatusCode Status, string Body)> DeleteAsync(HubApp server, string path, TimeSpan limit)
+    {
+        using var response = await WithinAsync(limit, server.Http.DeleteAsync(path));
+        return (response.StatusCode, await response.Content.ReadAsStringAsync());
+    }
+}
