@@ -1,5 +1,5 @@
-using System.Collections;
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 
 namespace PresenceTracker;
@@ -36,20 +36,32 @@ internal static class MistakenValues
             _ => HasTask(value) ? TaskFault : null,
         };
 
-    private static bool HasTask<T>(T value) => value is not null && TypesWithTask.GetOrAdd(value.GetType(), IsOrHoldsTask);
+    private static bool HasTask<T>(T value) =>
+        value is not null && TypesWithTask.GetOrAdd(value.GetType(), static type => IsOrHoldsTask(type, []));
+
+    /// <param name="visited">Ends the search in a type that is a collection of itself, such as a tree's node.</param>
+    private static bool IsOrHoldsTask(Type type, HashSet<Type> visited) =>
+        typeof(Task).IsAssignableFrom(type)
+        || Awaitables.Contains(DefinitionOf(type))
+        || (visited.Add(type) && PartsOf(type).Any(part => IsOrHoldsTask(part, visited)));
 
     // Only where the compiler infers the type. A class that declares a task as its member does so on purpose.
-    private static bool IsOrHoldsTask(Type type)
+    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "If the interface was trimmed, only this check is skipped.")]
+    private static IEnumerable<Type> PartsOf(Type type)
     {
-        if (typeof(Task).IsAssignableFrom(type) || Awaitables.Contains(type.IsGenericType ? type.GetGenericTypeDefinition() : type))
-            return true;
         if (type.IsArray)
-            return IsOrHoldsTask(type.GetElementType()!);
+            return [type.GetElementType()!];
+        if (DefinitionOf(type) == typeof(KeyValuePair<,>))
+            return [type.GenericTypeArguments[1]];
+        if (!type.IsGenericType || type.Name.Contains("AnonymousType", StringComparison.Ordinal))
+            return type.GenericTypeArguments;
 
-        // The last type argument of a collection is that of its values. An earlier one can be the source of a Select.
-        var arguments = type.GenericTypeArguments;
-        return typeof(IEnumerable).IsAssignableFrom(type)
-            ? arguments.Length > 0 && IsOrHoldsTask(arguments[^1])
-            : type.Name.Contains("AnonymousType", StringComparison.Ordinal) && arguments.Any(IsOrHoldsTask);
+        // A collection's own type arguments can include others than its element's, as for the Keys of a dictionary.
+        return type.GetInterfaces()
+            .Append(type)
+            .Where(candidate => DefinitionOf(candidate) == typeof(IEnumerable<>))
+            .Select(sequence => sequence.GenericTypeArguments[0]);
     }
+
+    private static Type DefinitionOf(Type type) => type.IsGenericType ? type.GetGenericTypeDefinition() : type;
 }

@@ -24,6 +24,7 @@ public sealed class MistakenArgumentTests : WebServerTest
         ["member"] = (new { user = new { name = Name } }, Await),
         ["elements"] = (new { names = Enumerable.Range(0, 2).Select(_ => Name) }, Await),
         ["array"] = (new[] { Name }, Await),
+        ["values"] = (new { names = new Dictionary<string, Task<string>> { ["ann"] = Name } }, Await),
         ["dictionary"] = (new Dictionary<string, object?> { ["name"] = Name }, Await),
     };
 
@@ -96,6 +97,15 @@ public sealed class MistakenArgumentTests : WebServerTest
     }
 
     [Fact]
+    public void A_collection_is_judged_by_its_elements_and_not_by_its_type_arguments()
+    {
+        var jobs = new Dictionary<string, Task> { ["import"] = Name };
+
+        Assert.Equal("""{"running":["import"]}""", $"{Metas.From(new { running = jobs.Keys })}");
+        Assert.Equal("""{"tree":[[]]}""", $"{Metas.From(new { tree = new Tree<int> { new Tree<int>() } })}");
+    }
+
+    [Fact]
     public async Task The_error_for_a_meta_that_is_no_object_ends_with_what_to_pass_instead()
     {
         var (app, room) = await ConnectAsync();
@@ -145,4 +155,6 @@ public sealed class MistakenArgumentTests : WebServerTest
     }
 
     private sealed record Level(Task Loaded);
+
+    private sealed class Tree<T> : List<Tree<T>>;
 }
