@@ -88,8 +88,8 @@ internal sealed partial class IgnoredInputFilter
         var hasIgnoredField = false;
         foreach (var field in await UnreadBody.ReadFieldsAsync(call.HttpContext).ConfigureAwait(false))
         {
-            var (name, value, isDescription) = field;
-            if (!isDescription && _parameters.TryGetValue(name, out var own) && call.Arguments[own.Position] is { } used)
+            var (name, value, isIncidental) = field;
+            if (!isIncidental && _parameters.TryGetValue(name, out var own) && call.Arguments[own.Position] is { } used)
             {
                 // Some clients send each parameter in both places. An application's filter may have replaced the argument.
                 if (value == $"{used}" || value == call.HttpContext.Request.Query[name])
@@ -118,12 +118,12 @@ internal sealed partial class IgnoredInputFilter
 
             // A query or a form nests its fields as in project[topic].
             var names = field.Name.Split('[', ']', '.');
-            var isDescription =
-                field.IsDescription
+            var isIncidental =
+                field.IsIncidental
                 || !(names.Any(ScopeParameters.IsFilter) || ScopeParameters.IsMeantAs(own.Name!, names[0], field.Value, isSearch));
 
-            // A ban's topic counts at any depth, as in {"ban":{"topic":"a"}}, because without it the user is banned everywhere.
-            if (!isDescription || (_isBan && own.Name == "topic"))
+            // Without the parameter, a search or a ban applies everywhere. So even {"presence":{"topic":"a"}} or {"topics":[]} counts.
+            if (!isIncidental || isSearch || _isBan)
             {
                 var sent = $"'{Excerpt.Of(field.Name)}' in {place}";
                 Refusal.Invalid($"This route does not read {sent}. Use the query parameter '{own.Name}', or remove it.").Throw();

@@ -24,8 +24,8 @@ internal static partial class UnreadBody
         context.Request.ContentLength != 0 && context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody != false;
 
     /// <returns>
-    /// The fields at any depth, except those that are null or empty. The value of an object or an array is its opening bracket. Plain text
-    /// is one field without a name.
+    /// The fields at any depth, except for null, empty text and empty objects. The value of an object or an array is its opening bracket.
+    /// Plain text is one field without a name.
     /// </returns>
     /// <exception cref="LimitExceededException">The body is too large to check.</exception>
     public static async Task<List<InputField>> ReadFieldsAsync(HttpContext context)
@@ -75,7 +75,11 @@ internal static partial class UnreadBody
                 fields ??= [];
                 var name = json.GetString()!;
                 if (json.Read() && ValueOf(json) is { Length: > 0 } value)
-                    fields.Add(new(name, value, IsDescription: parents.Count > 0 && !parents.Exists(parent => parent.IsFilter)));
+                {
+                    var isDescription = parents.Count > 0 && !parents.Exists(parent => parent.IsFilter);
+                    fields.Add(new(name, value, IsIncidental: isDescription || IsEmptyArray(json)));
+                }
+
                 if (json.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray)
                     parents.Add((json.CurrentDepth, ScopeParameters.IsFilter(name)));
             }
@@ -95,9 +99,11 @@ internal static partial class UnreadBody
             JsonTokenType.Null => null,
             JsonTokenType.String => json.GetString(),
             JsonTokenType.StartObject => json.Read() && json.TokenType == JsonTokenType.EndObject ? null : "{",
-            JsonTokenType.StartArray => json.Read() && json.TokenType == JsonTokenType.EndArray ? null : "[",
             _ => Encoding.UTF8.GetString(json.ValueSpan),
         };
+
+    private static bool IsEmptyArray(Utf8JsonReader json) =>
+        json.TokenType == JsonTokenType.StartArray && json.Read() && json.TokenType == JsonTokenType.EndArray;
 
     // A field of a form, of XML, or of JSON whose quotes a shell has removed or escaped.
     [GeneratedRegex("""(^|[&?{<,;\n])[ \t\\"']*(?<name>[\w.%\[\]-]+)[ \\"']*[=:>][ \\"']*(?<value>[^&{}<,\\"'\r\n]*)""")]
@@ -109,5 +115,5 @@ internal static partial class UnreadBody
 }
 
 /// <summary>A field of a query or a body that its route does not read.</summary>
-/// <param name="IsDescription">Whether it belongs to a nested object that is no filter.</param>
-internal readonly record struct InputField(string Name, string Value, bool IsDescription = false);
+/// <param name="IsIncidental">Whether it is an empty array, or belongs to a nested object that is no filter.</param>
+internal readonly record struct InputField(string Name, string Value, bool IsIncidental = false);
