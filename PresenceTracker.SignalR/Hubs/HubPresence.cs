@@ -62,6 +62,11 @@ public sealed class HubPresence
     public Task<string> TrackAsync(HubCallerContext connection, string topic, string? key = null, Meta? meta = null) =>
         TrackAsync<Meta>(connection, topic, key, meta ?? Meta.Empty);
 
+    /// <summary>Lists the authenticated user in the topic without sending anything to the client.</summary>
+    /// <inheritdoc cref="TrackAsync(HubCallerContext, string, string?, Meta?)" path="/remarks|/returns"/>
+    [OverloadResolutionPriority(1)] // Otherwise a value that converts to Meta would bind to the generic overload, and be published whole.
+    public Task<string> TrackAsync(HubCallerContext connection, string topic, Meta? meta) => TrackAsync(connection, topic, key: null, meta);
+
     /// <summary>Lists the key in the topic without sending anything to the client. The meta is serialized from an object.</summary>
     /// <inheritdoc cref="TrackAsync(HubCallerContext, string, string?, Meta?)"/>
     public Task<string> TrackAsync<TMeta>(HubCallerContext connection, string topic, [Optional] string? key, TMeta meta) =>
