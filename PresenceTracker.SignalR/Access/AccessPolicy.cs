@@ -18,7 +18,8 @@ internal sealed class AccessPolicy(
     IPresenceAuthorizer authorizer,
     IOptions<PresenceHubOptions> options,
     ProfileWriter profiles,
-    IAuthenticationSchemeProvider? schemes = null
+    IAuthenticationSchemeProvider? schemes = null,
+    IEnumerable<IMetaRule>? metaRules = null
 )
 {
     private const int ParallelChecksMax = 8;
@@ -33,7 +34,7 @@ internal sealed class AccessPolicy(
 
     /// <summary>The policy for sending and listening, which always asks an authorizer that the application has registered.</summary>
     public AccessPolicy ForMessages =>
-        TrustsTopics && HasAuthorizer ? field ??= new(tracker, authorizer, options, profiles, schemes) : this;
+        TrustsTopics && HasAuthorizer ? field ??= new(tracker, authorizer, options, profiles, schemes, metaRules) : this;
 
     public bool HasAuthorizer => authorizer is not UserIdAuthorizer;
 
@@ -41,7 +42,7 @@ internal sealed class AccessPolicy(
     public bool StampsMessages { get; } = ApplicationAuthorizer.StampsMessages(authorizer);
 
     /// <summary>The policy for Blazor pages that choose their own topics and keys.</summary>
-    public AccessPolicy WithTrustedTopics() => new(tracker, authorizer, options, profiles) { TrustsTopics = true };
+    public AccessPolicy WithTrustedTopics() => new(tracker, authorizer, options, profiles, metaRules: metaRules) { TrustsTopics = true };
 
     /// <inheritdoc cref="ApplicationAuthorizer.DecidesListingAsync"/>
     public ValueTask<bool> DecidesListingAsync() => ApplicationAuthorizer.DecidesListingAsync(authorizer);
@@ -164,6 +165,8 @@ internal sealed class AccessPolicy(
 
         // After stamping, because the type may require a field that only the authorizer sets.
         options.Value.RequiredMetas.Check(topic, stamped, tracker.JsonSerializerOptions);
+        foreach (var rule in metaRules ?? [])
+            rule.Check(topic, stamped);
         return stamped;
     }
 

@@ -6,7 +6,7 @@ public sealed class HubRoomOptions<TMeta>
 {
     /// <summary>
     /// The text before a room's name in the name of its topic, which keeps a name that a client types from reaching another topic. It must
-    /// not be empty, and must not overlap with the prefix of another <c>AddPresenceRooms</c> call. Default: <c>room:</c>.
+    /// not be empty, and must not overlap with the prefix of another hub's rooms. Default: <c>room:</c>.
     /// </summary>
     public string TopicPrefix { get; set; } = "room:";
 
@@ -20,9 +20,11 @@ public sealed class HubRoomOptions<TMeta>
     /// Called for a connection when it enters a room, and then for each batch of changes to the room's members, until it leaves.
     /// </summary>
     /// <remarks>
-    /// <para>It runs once for each connection in the room, on that connection's server, so send only to the client that you are given. The
-    /// calls for one connection and room run one at a time and in order. If it throws, the exception is logged and the client misses those
-    /// changes. If it hangs for 30 seconds, its client is disconnected, and can reconnect.</para>
+    /// <para>It runs once for each connection in the room, on that connection's server, so send only to the client that you are given. If
+    /// it throws, the exception is logged and the client misses those changes. If it hangs for 30 seconds, its client is disconnected, and
+    /// can reconnect.</para>
+    /// <para>The calls for one connection and room run one at a time and in order, until the connection enters that room again. The new
+    /// first call does not wait for a running call, and replaces the changes that were not reported yet.</para>
     /// <para>A slow client delays no other client. If it falls <c>presence.subscriber-queue</c> batches of changes behind, it receives only
     /// the net change.</para>
     /// </remarks>

@@ -25,8 +25,10 @@ public sealed class HubRooms<TMeta>
     /// already, its meta is replaced, and it gets a first call of the callback again.
     /// </summary>
     /// <remarks>
-    /// Bans, the authorizer and the limits apply as they do to a join of the room's topic. The key is the caller's user ID, or the
-    /// connection ID of an anonymous caller.
+    /// <para>Bans, the authorizer and the limits apply as they do to a join of the room's topic. The key is the caller's user ID, or the
+    /// connection ID of an anonymous caller.</para>
+    /// <para>If your hub has other groups, such as <c>admins</c>, do not let a client enter a room of that name, because it would receive
+    /// the group's messages. Check the name, or put a prefix of your own before it.</para>
     /// </remarks>
     /// <returns>Completes when this server lists the caller, and the first call of the callback has sent its messages.</returns>
     /// <exception cref="HubException">
@@ -39,6 +41,7 @@ public sealed class HubRooms<TMeta>
     /// Replaces the caller's meta. Of several updates within <see cref="PresenceHubOptions.UpdateInterval"/>, the first is published at
     /// once and the last at the end of the interval. An equal meta changes nothing.
     /// </summary>
+    /// <remarks>The authorizer checks every update, however fast they come. Only publishing is throttled.</remarks>
     /// <exception cref="HubException">The caller is not in the room, or the meta is invalid, too large or not allowed.</exception>
     public Task UpdateAsync(HubCallerContext connection, string room, TMeta meta) =>
         CallAsync(connection, room, client => client.UpdateAsync(room, meta));
@@ -67,9 +70,13 @@ public sealed class HubRooms<TMeta>
     public IReadOnlyList<RoomMember<TMeta>> List(string room) => _rooms.List(room);
 
     /// <summary>
-    /// Returns the members that the caller may see, in the order of joining. A member of the room gets the list of its latest callback, so
-    /// that the next callback continues from it. Any other caller must be allowed to list the room's topic.
+    /// Returns the members that the caller may see, in the order of joining. A member of the room gets the list of its last completed
+    /// callback. Any other caller must be allowed to list the room's topic.
     /// </summary>
+    /// <remarks>
+    /// The result is not ordered with the callback's messages, so a client that applies them to it can keep a member who has left, or add
+    /// one twice. Send such a client its list from the callback, when <see cref="HubRoom{TMeta}.IsFirstCall"/> is true.
+    /// </remarks>
     /// <exception cref="HubException">The name is blank, too long or reserved, or the caller may not list the room.</exception>
     public Task<IReadOnlyList<RoomMember<TMeta>>> ListAsync(HubCallerContext connection, string room) =>
         _presence.CallAsync(connection, (_rooms.TopicOf(room), null), () => ClientOf(connection).ListAsync(room));

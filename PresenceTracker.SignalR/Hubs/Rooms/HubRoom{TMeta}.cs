@@ -23,7 +23,7 @@ public sealed class HubRoom<TMeta>
     /// <summary>The room's name, which is also the name of its SignalR group.</summary>
     public string Name => _membership.Room.Name;
 
-    /// <summary>Whether the client has just entered the room, and so needs all of its <see cref="Members"/>.</summary>
+    /// <summary>Whether the client has just entered the room, or entered it again. <see cref="Members"/> then replaces its list.</summary>
     public bool IsFirstCall { get; internal init; }
 
     /// <summary>The client's own member. It is in <see cref="Members"/> too, unless the client is invisible.</summary>

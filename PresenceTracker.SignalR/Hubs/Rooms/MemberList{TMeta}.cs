@@ -6,6 +6,9 @@ namespace PresenceTracker.SignalR.Hubs.Rooms;
 /// </summary>
 internal sealed class MemberList<TMeta>(string name, string topicName, bool isPerConnection)
 {
+    // A time further ahead is no clock error. Following it would give every later member a wrong time too.
+    private static readonly TimeSpan ClockSkewMax = TimeSpan.FromDays(1);
+
     private readonly Lock _listGate = new();
     private readonly Lock _clockGate = new();
     private TopicView _listed = TopicView.Empty(topicName);
@@ -53,12 +56,14 @@ internal sealed class MemberList<TMeta>(string name, string topicName, bool isPe
         }
     }
 
-    /// <summary>Returns a time after that of every listed member, even if this node's clock is behind theirs.</summary>
+    /// <summary>Returns a time after that of every listed member, even if this node's clock is up to a day behind theirs.</summary>
     public long NextJoinTime(TopicView topic, DateTimeOffset now)
     {
         lock (_clockGate)
         {
-            foreach (var entry in topic.KeysChangedSince(_scanned).SelectMany(key => EntriesOf(topic, key)))
+            var plausibleMax = (now + ClockSkewMax).ToUnixTimeMilliseconds();
+            var changed = topic.KeysChangedSince(_scanned).SelectMany(key => EntriesOf(topic, key));
+            foreach (var entry in changed.Where(entry => entry.JoinedAt <= plausibleMax))
                 _latestJoin = Math.Max(_latestJoin, entry.JoinedAt);
             _scanned = topic;
             return _latestJoin = Math.Max(_latestJoin + 1, now.ToUnixTimeMilliseconds());

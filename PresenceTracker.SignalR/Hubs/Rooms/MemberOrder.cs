@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
 
 namespace PresenceTracker.SignalR.Hubs.Rooms;
 
@@ -12,7 +13,7 @@ namespace PresenceTracker.SignalR.Hubs.Rooms;
 /// <param name="Revision">Orders the metas of a user's connections. It rises when another connection writes than the one before.</param>
 internal readonly record struct MemberOrder(long JoinedAt, long Revision)
 {
-    // Clients of the built-in endpoints can write any meta, so the values are bounded.
+    // Server code and nodes without rooms can write any meta, so the values are bounded.
     private const long JoinedAtMax = 99_999_999_999_999;
     private const long RevisionMax = 999_999_999;
 
@@ -25,6 +26,19 @@ internal readonly record struct MemberOrder(long JoinedAt, long Revision)
     /// <summary>A presence that other code has tracked has no such field. It is the last of its second, and its meta loses.</summary>
     public static MemberOrder Of(Presence presence) =>
         Find(presence.MetaUtf8.Span, out var order) < 0 ? new((presence.SinceUnixSeconds * 1000) + 999, Revision: -1) : order;
+
+    /// <exception cref="PresenceRefusedException">The meta has the field, with which its sender would choose its own place.</exception>
+    public static void CheckAbsentFrom(Meta meta)
+    {
+        using var json = JsonDocument.Parse(meta.Utf8);
+        if (json.RootElement.TryGetProperty("presence_order"u8, out _))
+        {
+            throw new PresenceRefusedException(
+                "The meta field 'presence_order' is reserved in a room. Remove or rename it.",
+                PresenceErrorCode.InvalidMeta
+            );
+        }
+    }
 
     public static Meta RemoveFrom(Meta meta) =>
         Find(meta.Utf8.Span, out _) is > 0 and var start

@@ -83,8 +83,7 @@ internal sealed class RoomDirectory<TMeta>(
 
     public void CheckMeta(Meta meta)
     {
-        // Parsing rejects a meta that has the field of the order already.
-        Tracker.Settings.CheckMeta(Metas.Parse(MemberOrder.Longest.AddTo(meta).Utf8.Span));
+        Tracker.Settings.CheckMeta(MemberOrder.Longest.AddTo(meta));
         if (!Tracker.WithJsonOptions(meta).TryAs<TMeta>(out _))
         {
             throw new PresenceRefusedException(

@@ -18,7 +18,9 @@ public static class RoomsSignalRServerBuilderExtensions
     /// <remarks>An invalid topic prefix throws <see cref="OptionsValidationException"/> at startup.</remarks>
     /// <typeparam name="THub">The hub whose connections enter the rooms.</typeparam>
     /// <typeparam name="TMeta">What a room stores for each member, such as a name.</typeparam>
-    /// <exception cref="InvalidOperationException">Another hub has rooms with the same meta type.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The hub already has rooms with another meta type, or another hub has rooms with the same one.
+    /// </exception>
     public static ISignalRServerBuilder AddPresenceRooms<THub, TMeta>(
         this ISignalRServerBuilder builder,
         Action<HubRoomOptions<TMeta>>? configure = null
@@ -27,23 +29,27 @@ public static class RoomsSignalRServerBuilderExtensions
     {
         var (hub, call) = (new RoomHub(typeof(THub), typeof(TMeta)), $"AddPresenceRooms<{typeof(THub).Name}, {typeof(TMeta).Name}>");
         var options = builder.Services.AddOptions<HubRoomOptions<TMeta>>().Configure(options => configure?.Invoke(options));
-        if (RoomHub.AllIn(builder.Services).FirstOrDefault(other => other.Meta == hub.Meta) is { } earlier)
+        if (RoomHub.AllIn(builder.Services).FirstOrDefault(other => other.Hub == hub.Hub || other.Meta == hub.Meta) is { } earlier)
         {
-            return earlier.Hub == hub.Hub
-                ? builder
-                : throw new InvalidOperationException(
-                    $"{call} uses the same meta type as the rooms of {earlier.Hub.Name}. Give each hub a meta type of its own."
-                );
+            if ((earlier.Hub, earlier.Meta) == (hub.Hub, hub.Meta))
+                return builder;
+
+            throw new InvalidOperationException(
+                earlier.Hub == hub.Hub
+                    ? $"{call} failed, because the hub already has rooms with the meta type {earlier.Meta.Name}. Rooms of the same name "
+                        + "would share a SignalR group. Use a second hub, or one meta type with room names such as 'chat:1' and 'game:1'."
+                    : $"{call} uses the same meta type as the rooms of {earlier.Hub.Name}. Give each hub a meta type of its own."
+            );
         }
 
         options
             .Validate(rooms => !string.IsNullOrEmpty(rooms.TopicPrefix), $"The TopicPrefix of {call} is empty. Use one such as 'room:'.")
             .Validate<IEnumerable<RoomHub>>(
                 (rooms, all) => string.IsNullOrEmpty(rooms.TopicPrefix) || hub.TryClaim(rooms.TopicPrefix, all),
-                $"The TopicPrefix of {call} overlaps with that of another call. Set a different one in each, such as 'chat:' and 'game:'."
+                $"The TopicPrefix of {call} overlaps with that of another hub. Give each hub its own, such as 'chat:' and 'game:'."
             )
             .ValidateOnStart();
-        builder.Services.AddSingleton(hub).AddSingleton(Create<THub, TMeta>);
+        builder.Services.AddSingleton(hub).AddSingleton<IMetaRule>(hub).AddSingleton(Create<THub, TMeta>);
         return builder.AddPresence();
     }
 

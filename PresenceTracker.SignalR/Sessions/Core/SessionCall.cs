@@ -79,5 +79,11 @@ internal sealed record ResumeCall : SessionCall
 internal sealed record NoteUntrackedCall : SessionCall
 {
     public override Change Plan(Slot slot) =>
-        new(slot.Grant?.Spec is { Owner: not null } spec ? spec with { IsUntracked = !slot.Core.Rules.IsListed(spec) } : slot.Grant?.Spec);
+        slot.Grant?.Spec switch
+        {
+            // A room's callbacks and group are only for its members.
+            { Room: not null } spec => new(slot.Core.Rules.IsListed(spec) ? spec : null),
+            { Owner: not null } spec => new(spec with { IsUntracked = !slot.Core.Rules.IsListed(spec) }),
+            var other => new(other),
+        };
 }

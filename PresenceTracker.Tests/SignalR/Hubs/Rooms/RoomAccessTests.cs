@@ -48,6 +48,50 @@ public sealed class RoomAccessTests : GuestsTest
     }
 
     [Fact]
+    public async Task A_member_whose_presence_is_untracked_leaves_the_room_and_can_enter_again()
+    {
+        var app = await StartAsync();
+        var (ann, bob) = (await EnterAsync(app, "Ann", "Ann"), await EnterAsync(app, "Bob", "Ann,Bob"));
+
+        await app.Tracker.UntrackAsync(LobbyTopic, "bob", Owner.Of(app.Tracker.GetByKey(LobbyTopic, "bob").Single()));
+        await ann.ReceivesAsync("lobby +Bob = Ann,Bob", "lobby -Bob = Ann");
+        using var timeout = new CancellationTokenSource(Expect.WaitTimeout);
+        while (await bob.FindAsync() is not null)
+            Assert.False(timeout.IsCancellationRequested, "Bob is still a member.");
+        Assert.Contains("not in the room", await bob.FailsAsync("Rename", Lobby, "Back"), StringComparison.Ordinal);
+        await ann.CallAsync("Rename", Lobby, "Annie");
+        await ann.ReceivesAsync("lobby ~Annie = Annie");
+        await ann.CallAsync("Say", Lobby, "secret");
+        await bob.CallAsync("Enter", Lobby, "Bob");
+
+        // The last callback can report his own leave.
+        var next = await bob.NextAsync();
+        Assert.Equal("lobby first = Annie,Bob", next == "lobby -Bob = Ann" ? await bob.NextAsync() : next);
+    }
+
+    [Fact]
+    public async Task A_client_of_a_built_in_endpoint_cannot_choose_its_place_in_a_room()
+    {
+        const string Forged = """{"name":"Eve","presence_order":[0,0]}""";
+        var app = await StartAsync();
+        await using var eve = InMemoryServers.ConnectionBuilder().WithUrl(new Uri($"{app.Hub}?user=eve")).Build();
+        await eve.StartAsync().InTime();
+        var meta = JsonElement.Parse(Forged);
+
+        var join = await Assert.ThrowsAsync<HubException>(() => eve.InvokeAsync("Join", LobbyTopic, "eve", meta).InTime());
+        await eve.InvokeAsync("Join", LobbyTopic, "eve", new Guest("Eve")).InTime();
+        var update = await Assert.ThrowsAsync<HubException>(() => eve.InvokeAsync("Update", LobbyTopic, meta).InTime());
+        await eve.InvokeAsync("Join", "other", "eve", meta).InTime();
+        using var put = await app.Http.PutAsync($"/api/topics/{LobbyTopic}/presences/bot", new StringContent(Forged));
+
+        string[] errors = [join.Message, update.Message, await put.Content.ReadAsStringAsync()];
+        Assert.All(errors, error => Assert.Matches("presence_order.* is reserved in a room", error));
+        Assert.Equal(("""{"name":"Eve"}""", Forged), (MetaIn(LobbyTopic), MetaIn("other")));
+
+        string MetaIn(string topic) => $"{app.Tracker.List(topic).Single().Meta}";
+    }
+
+    [Fact]
     public async Task If_access_cannot_be_checked_again_the_connection_closes_so_that_its_client_reconnects()
     {
         var (app, ann, bob) = await StartWithAnnAndBobAsync();

@@ -193,7 +193,6 @@ public sealed class RoomMemberTests : GuestsTest
     }
 
     [Theory]
-    [InlineData("\"presence_order\":[99999999999999,999999999]")]
     [InlineData("\"presence_order\":[9223372036854775807,0]")]
     [InlineData("\"presence_order\":[-1,0]")]
     [InlineData("\"presence_order\":[1.5,0]")]
@@ -205,10 +204,22 @@ public sealed class RoomMemberTests : GuestsTest
         var app = await StartAsync();
         var ann = await EnterAsync(app, "Ann", "Ann");
 
-        await app.PutAsync(LobbyTopic, "bot", $"{{\"name\":\"Bot\",{field}}}");
+        await app.Tracker.TrackAsync(LobbyTopic, "bot", Owner.Lease(TimeSpan.FromHours(1)), Metas.Parse($"{{\"name\":\"Bot\",{field}}}"));
         await ann.ReceivesAsync("lobby +Bot = Ann,Bot");
 
-        await EnterAsync(app, "Cat", "Ann,Bot,Cat");
+        await EnterAsync(app, "Abe", "Ann,Bot,Abe");
+    }
+
+    [Fact]
+    public async Task An_absurd_join_time_does_not_disturb_the_order_of_later_members()
+    {
+        var app = await StartAsync();
+        var absurd = Metas.Parse("""{"name":"Bot","presence_order":[99999999999999,999999999]}""");
+        await app.Tracker.TrackAsync(LobbyTopic, "bot", Owner.Lease(TimeSpan.FromHours(1)), absurd);
+
+        await EnterAsync(app, "Zoe", "Zoe,Bot");
+
+        await EnterAsync(app, "Abe", "Zoe,Abe,Bot");
     }
 
     [Fact]

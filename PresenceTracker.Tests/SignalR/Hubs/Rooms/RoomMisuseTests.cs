@@ -97,6 +97,18 @@ public sealed class RoomMisuseTests : GuestsTest
     }
 
     [Fact]
+    public void One_hub_cannot_have_two_kinds_of_rooms_because_they_would_share_groups()
+    {
+        var signalR = new ServiceCollection().AddSignalR().AddPresenceRooms<GuestsHub, Guest>();
+
+        var error = Assert.Throws<InvalidOperationException>(() =>
+            signalR.AddPresenceRooms<GuestsHub, WriteOnly>(rooms => rooms.TopicPrefix = "game:")
+        );
+
+        Assert.Contains("already has rooms with the meta type Guest", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_caller_that_the_backplane_cannot_add_to_the_group_is_not_in_the_room()
     {
         var app = await StartAsync(add: services => services.AddSingleton<HubLifetimeManager<GuestsHub>, GrouplessManager>());
