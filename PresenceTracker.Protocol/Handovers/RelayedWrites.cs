@@ -8,6 +8,10 @@ namespace PresenceTracker.Protocol.Handovers;
 /// Passes on the writes that a shard applies during a handover: a new lease is offered, and a write to an offered one is repeated at its
 /// receiver. The caller is answered afterwards, so that its next write, through any node, is the later one.
 /// </summary>
+/// <param name="peers">Knows which holders are still live.</param>
+/// <param name="offers">Knows where each lease went, and queues those that must be offered.</param>
+/// <param name="waits">Tracks whether the peers have the local copies of new leases.</param>
+/// <param name="postponed">Holds the writes that the local copies do not show yet.</param>
 /// <param name="covers">Whether a presence takes part in the handover.</param>
 internal sealed class RelayedWrites(
     HandoverPeers peers,
@@ -45,6 +49,7 @@ internal sealed class RelayedWrites(
             if (postponed.Contains(operation.Id))
                 write.Postponed.Add(operation.Id);
 
+            // The write follows the lease to its new holder. If there is none, the next offer carries the write.
             if (CallOf(operation, status) is { } call)
             {
                 if (SuccessorsOf(call, set) is { Count: > 0 } holders)
@@ -58,15 +63,7 @@ internal sealed class RelayedWrites(
         if (write.NewLeases.Count > 0)
             waits.Add(write.Replication = new ReplicationWait(set.Self, set.Context, now, []));
 
-        calls.ForEach(call => _callsInFlight.GetOrAddRef(call.Call.Id)++);
-        foreach (var ofReason in calls.GroupBy(call => ReasonOf(request.Operations[call.Index])))
-        {
-            var began = ofReason.First().Call.NotAfter + -LeaseClock.CallDelayMax;
-            var removal = ofReason.Key is { } reason ? new HolderCall(HolderAction.Remove, [], reason) { Began = began } : null;
-            write.Steps.Add(new WriteStep.AtHolders([.. ofReason], removal));
-            context.Tell(Part.Leases, new RelayedStep(set.Self.Shard, write.Steps[^1], write) { LastOffer = offers.Token });
-        }
-
+        Relay(calls, request, write, set.Self.Shard, context);
         if (IsDone(write))
             write.Answer(context);
         else
@@ -83,15 +80,9 @@ internal sealed class RelayedWrites(
             if (--_callsInFlight.GetOrAddRef(call.Id) == 0)
                 _callsInFlight.Remove(call.Id);
 
-            // Only a renewal may take the lease from a silent holder, because an update lacks the expiry that the holder knows. A later
-            // offer already has the write, and queuing the lease again would let the next write overtake that offer.
-            if (call is { IsEnd: false, IsUpdate: false } && answer is null)
+            if (TakesLeaseFromHolder(call, answer))
                 offers.AddUnrelayed(call.Id);
-            else if (
-                !call.IsEnd
-                && answer is null or { Status: TrackStatus.NotTracked }
-                && !offers.IsOfferedAfter(call.Id, relayed.LastOffer)
-            )
+            else if (NeedsAnotherOffer(call, answer, relayed.LastOffer))
                 offers.Add(call.Id);
         }
 
@@ -112,8 +103,41 @@ internal sealed class RelayedWrites(
     private static string? ReasonOf(WriteOperation operation) =>
         (operation as WriteOperation.EndLease)?.Text ?? (operation as WriteOperation.Untrack)?.Text;
 
+    // Only a renewal may take the lease from a silent holder, because an update lacks the expiry that the holder knows.
+    private static bool TakesLeaseFromHolder(LeaseCall call, TrackResult? answer) =>
+        call is { IsEnd: false, IsUpdate: false } && answer is null;
+
+    private bool NeedsAnotherOffer(LeaseCall call, TrackResult? answer, ulong lastOffer)
+    {
+        var holderMayLackWrite = answer is null or { Status: TrackStatus.NotTracked };
+
+        // A later offer already has the write, and queuing the lease again would let the next write overtake that offer.
+        return !call.IsEnd && holderMayLackWrite && !offers.IsOfferedAfter(call.Id, lastOffer);
+    }
+
+    /// <summary>Sends the calls to their holders, in one step for each reason of a removal.</summary>
+    private void Relay(
+        List<(int Index, NodeId Holder, LeaseCall Call)> calls,
+        ShardRequest request,
+        WaitingWrite write,
+        int shard,
+        IPartContext context
+    )
+    {
+        calls.ForEach(call => _callsInFlight.GetOrAddRef(call.Call.Id)++);
+        foreach (var ofReason in calls.GroupBy(call => ReasonOf(request.Operations[call.Index])))
+        {
+            var began = ofReason.First().Call.NotAfter + -LeaseClock.CallDelayMax;
+            var removal = ofReason.Key is { } reason ? new HolderCall(HolderAction.Remove, [], reason) { Began = began } : null;
+            write.Steps.Add(new WriteStep.AtHolders([.. ofReason], removal));
+            context.Tell(Part.Leases, new RelayedStep(shard, write.Steps[^1], write) { LastOffer = offers.Token });
+        }
+    }
+
+    /// <returns>The call that repeats the operation at another holder, or null if there is nothing to repeat.</returns>
     private LeaseCall? CallOf(WriteOperation operation, TrackStatus status)
     {
+        // A conflict has changed nothing, and neither has a probe, which is an end that counts from time zero.
         var isVoid = status == TrackStatus.Conflict || operation.NotAfter == default;
         if (isVoid || (operation as WriteOperation.Renew)?.IsOverdue(clock) == true || LeaseCall.Of(operation) is not { } call)
             return null;
@@ -126,10 +150,15 @@ internal sealed class RelayedWrites(
     }
 
     private bool IsDone(WaitingWrite write) =>
-        write.Steps.Count == 0
-        && !write.NewLeases.Exists(offers.IsPending)
-        && !(write.Replication is { } wait && waits.Contains(wait))
-        && !write.Postponed.Exists(postponed.Contains);
+        !AwaitsHolder(write) && !AwaitsOffer(write) && !AwaitsReplication(write) && !AwaitsLocalCopy(write);
+
+    private static bool AwaitsHolder(WaitingWrite write) => write.Steps.Count > 0;
+
+    private bool AwaitsOffer(WaitingWrite write) => write.NewLeases.Exists(offers.IsPending);
+
+    private bool AwaitsReplication(WaitingWrite write) => write.Replication is { } wait && waits.Contains(wait);
+
+    private bool AwaitsLocalCopy(WaitingWrite write) => write.Postponed.Exists(postponed.Contains);
 
     // A call only follows rising terms, so it cannot circle among stopping nodes.
     private List<NodeId> SuccessorsOf(LeaseCall call, PresenceSet set)
@@ -137,7 +166,10 @@ internal sealed class RelayedWrites(
         var (own, offer) = (set.GetLocal(call.Id), offers.Find(call.Id));
         var term = own?.Term ?? offer?.Term;
         var newer = set.Listing.WithId(call.Id).Where(copy => copy.Term > term).OrderByDescending(copy => (copy.Term, copy.Node));
-        var holders = newer.Select(copy => copy.Node).Append(offer?.Term == term ? offer?.Receiver : null).OfType<NodeId>().Distinct();
+
+        // The receiver's copy may not be listed here yet. An offer of another term is outdated.
+        var receiver = offer?.Term == term ? offer?.Receiver : null;
+        var holders = newer.Select(copy => copy.Node).Append(receiver).OfType<NodeId>().Distinct();
 
         // Callers do not list the copies that have this node's ref, so an end goes to all of them.
         return [.. holders.Take(call.IsEnd ? int.MaxValue : 1).Where(peers.IsLive)];

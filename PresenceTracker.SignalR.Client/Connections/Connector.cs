@@ -5,8 +5,17 @@ namespace PresenceTracker.SignalR.Client.Connections;
 /// <summary>
 /// Keeps a connection (a session) open, and reconnects with backoff. In a move, which a stopping node requests, <c>Mover</c> opens a second
 /// connection and calls <see cref="SwitchTo"/>. Used only within the <see cref="ClientLoop"/>, whose <c>When</c> runs a callback there
-/// once a task ends or times out. A closing notice (<c>presence_closing</c>) is the server's reason for closing the connection.
+/// once a task ends or times out.
 /// </summary>
+/// <remarks>
+/// A run lasts from <see cref="Start"/> until the client stops, which it can do in any state. It cycles through four states:
+/// <list type="number">
+/// <item>Opening, from <see cref="Connect"/> to <see cref="OnOpened"/>. After a failure, the backoff follows.</item>
+/// <item>Connected, from <see cref="BeginSession"/> to <see cref="EndSession"/>. A move goes straight to the next session.</item>
+/// <item>Closing, until <see cref="OnClosed"/> has waited for the server's reason.</item>
+/// <item>Backoff, from <see cref="ScheduleReconnect"/> to the next <see cref="Connect"/>.</item>
+/// </list>
+/// </remarks>
 internal sealed class Connector
 {
     private const string CredentialsRejected = "The server rejected the connection with HTTP 401. Sign in, or send a valid token.";
@@ -29,23 +38,24 @@ internal sealed class Connector
     private readonly ClientLoop _loop;
     private readonly ClientIdentity _identity;
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private TaskCompletionSource<HubException> _closingNotice = new();
-    private Task<Exception?>? _closed;
-    private IDisposable? _reconnectTimer;
+    private readonly ClosingNotices _notices = new();
     private Action<IHubTransport>? _setUpTransport;
-    private TimeSpan _startedAt;
-    private TimeSpan _nextCredentialsCheck;
+
+    // Cancelled when the client stops. Each start has its own, so that an earlier connection cannot cause a reconnect after a restart.
+    private CancellationTokenSource _run = new();
+    private TimeSpan _runStartedAt;
+
+    // Completes when the connection of the latest session has closed.
+    private Task<Exception?>? _closed;
+
+    // Set only during the backoff, whose length grows with the failures.
+    private IDisposable? _reconnectTimer;
     private int _failures;
+    private TimeSpan _nextCredentialsCheck;
 
     // The transport that has received presence_login, which carries the client's "place": its position among the user's logins. The client
     // sends it back on a reconnect, so that it does not count as a new login. A server that limits logins closes the oldest.
     private IHubTransport? _loginTransport;
-
-    // The last closing notice, if it was Unauthenticated (a sign-out). It explains later failures, as a rejected WebSocket carries no code.
-    private HubException? _signedOut;
-
-    // Cancelled when the client stops. Each start has its own, so that an earlier connection cannot cause a reconnect after a restart.
-    private CancellationTokenSource _run = new();
 
     public Connector(ClientLoop loop, IHubTransport transport, ClientIdentity identity)
     {
@@ -102,7 +112,7 @@ internal sealed class Connector
             return retriesFirstAttempt ? Task.CompletedTask : throw new ObjectDisposedException(nameof(PresenceHubClient));
 
         (Status, StoppedBy, _run, _failures) = (PresenceConnectionStatus.Connecting, null, new(), 0);
-        _startedAt = _loop.Now;
+        _runStartedAt = _loop.Now;
         _identity.IsStart = true;
         var result = retriesFirstAttempt ? null : new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Connect(result, cancellationToken);
@@ -141,7 +151,8 @@ internal sealed class Connector
     /// <summary>Continues on another open connection. The caller disposes the previous transport.</summary>
     public void SwitchTo(IHubTransport next, Task<Exception?> closed)
     {
-        (Transport, HasSuccessor, _closingNotice, _failures) = (next, false, new(), 0);
+        (Transport, HasSuccessor, _failures) = (next, false, 0);
+        _notices.BeginConnection();
         EndSession(cause: null);
         BeginSession(closed);
     }
@@ -190,8 +201,7 @@ internal sealed class Connector
     private void StopConnecting(Exception? cause)
     {
         _run.Cancel();
-        _reconnectTimer?.Dispose();
-        _reconnectTimer = null;
+        EndBackoff();
         if (Session is not null)
             EndSession(cause);
         Status = PresenceConnectionStatus.Stopped;
@@ -209,7 +219,7 @@ internal sealed class Connector
         if (source != Transport || HasSuccessor)
             return;
 
-        _closingNotice.TrySetResult(notice);
+        _notices.Add(notice);
         if (!ErrorPolicy.StopsClient(notice) || Status == PresenceConnectionStatus.Stopped)
             return;
 
@@ -222,61 +232,69 @@ internal sealed class Connector
         Disconnected?.Invoke(notice);
     }
 
+    /// <param name="result">Set only for a start without retries, whose caller waits for it.</param>
     private void Connect(TaskCompletionSource? result = null, CancellationToken cancellationToken = default)
     {
-        _reconnectTimer?.Dispose();
-        (_reconnectTimer, _closingNotice) = (null, new());
+        EndBackoff();
+        _notices.BeginConnection();
         AttemptStarting?.Invoke();
-        var run = _run.Token;
-        Open(Transport, OnOpened, cancellationToken);
+        var attempt = new Attempt(result, _run.Token, cancellationToken);
+        Open(Transport, (closed, error) => OnOpened(attempt, closed, error), cancellationToken);
+    }
 
-        void OnOpened(Task<Exception?>? closed, Exception? error)
+    private void OnOpened(Attempt attempt, Task<Exception?>? closed, Exception? error)
+    {
+        var (result, run, cancellationToken) = attempt;
+        _identity.IsStart = false;
+        if (run.IsCancellationRequested)
         {
-            _identity.IsStart = false;
-            if (run.IsCancellationRequested)
-            {
-                _ = StoppedBy is null ? result?.TrySetCanceled() : result?.TrySetException(StoppedBy);
-            }
-            else if (error is null)
-            {
-                BeginSession(closed!);
-                Connected?.Invoke();
-                result?.SetResult();
-            }
-            else if (result is null)
-            {
-                OnAttemptFailed(error, run);
-            }
-            else if (ErrorPolicy.IsNotAdmitted(error) && _loop.Now - _startedAt < ConnectTimeout)
-            {
-                // HTTP 503 is temporary, so even a start without retries tries again for a while.
-                _loop.After(_loop.Backoff(Math.Min(_failures++, RetryDelay.QuickAttemptMax)), () => Connect(result, cancellationToken));
-            }
-            else
-            {
-                (Status, Error) = (PresenceConnectionStatus.Stopped, error);
-                result.SetException(error);
-            }
+            _ = StoppedBy is null ? result?.TrySetCanceled() : result?.TrySetException(StoppedBy);
         }
+        else if (error is null)
+        {
+            BeginSession(closed!);
+            Connected?.Invoke();
+            result?.SetResult();
+        }
+        else if (result is null)
+        {
+            OnAttemptFailed(error, run);
+        }
+        else
+        {
+            OnStartFailed(error, result, cancellationToken);
+        }
+    }
+
+    private void OnStartFailed(Exception error, TaskCompletionSource result, CancellationToken cancellationToken)
+    {
+        // HTTP 503 is temporary, so even a start without retries tries again for a while.
+        if (ErrorPolicy.IsNotAdmitted(error) && _loop.Now - _runStartedAt < ConnectTimeout)
+        {
+            _loop.After(_loop.Backoff(Math.Min(_failures++, RetryDelay.QuickAttemptMax)), () => Connect(result, cancellationToken));
+            return;
+        }
+
+        (Status, Error) = (PresenceConnectionStatus.Stopped, error);
+        result.SetException(error);
     }
 
     private void OnAttemptFailed(Exception error, CancellationToken run)
     {
         if (_loop.Now < _nextCredentialsCheck || Transport.AreCredentialsRejectedAsync(error, CredentialsCheckTimeout) is not { } check)
-        {
-            ScheduleReconnect(error, _loop.Backoff(_failures++));
-            return;
-        }
+            ScheduleReconnect(error, NextBackoff());
+        else
+            _loop.When(check, failure => OnCredentialsChecked(error, areRejected: failure is null && check.Result, run));
+    }
 
-        _loop.When(check, failure =>
-        {
-            if (failure is null && check.Result)
-                error = new HubException(CredentialsRejected, error).WithCode(PresenceErrorCodes.Unauthenticated);
-            else
-                _nextCredentialsCheck = _loop.Now + CredentialsCheckPause;
-            if (!run.IsCancellationRequested)
-                ScheduleReconnect(error, _loop.Backoff(_failures++));
-        });
+    private void OnCredentialsChecked(Exception error, bool areRejected, CancellationToken run)
+    {
+        if (areRejected)
+            error = new HubException(CredentialsRejected, error).WithCode(PresenceErrorCodes.Unauthenticated);
+        else
+            _nextCredentialsCheck = _loop.Now + CredentialsCheckPause;
+        if (!run.IsCancellationRequested)
+            ScheduleReconnect(error, NextBackoff());
     }
 
     private void BeginSession(Task<Exception?> closed)
@@ -307,7 +325,7 @@ internal sealed class Connector
         // Forget a sign-out only if the server evidently accepted this connection. A busy server can take seconds to reject one.
         var lasted = _loop.Now - session.StartedAt;
         if (lasted > (session.HasAcceptedCall ? StableAfter : ConnectTimeout))
-            _signedOut = null;
+            _notices.ForgetSignOut();
         return lasted > StableAfter;
     }
 
@@ -318,37 +336,37 @@ internal sealed class Connector
             _failures = 0;
 
         // A HubException means that the server closed the connection, so its notice may still be on the way.
-        var notice = _closingNotice.Task;
+        var notice = _notices.Current;
         _loop.When(error is HubException ? notice : Task.CompletedTask, ClosingNoticeWait, "The server", _ =>
         {
-            if (run.IsCancellationRequested)
-                return;
-
-            var code = notice.IsCompleted ? notice.Result.GetErrorCode() : null;
-            if (code is not null)
-            {
-                error = (error as HubException ?? new HubException(notice.Result.Message, error)).WithCode(code);
-                _signedOut = code == PresenceErrorCodes.Unauthenticated ? notice.Result : null;
-            }
-
-            _nextCredentialsCheck = ErrorPolicy.NeedsToken(code) ? _loop.Now : _loop.Now + CredentialsCheckPause;
-
-            // Each attempt asks for a token again, so an expired or rejected one needs no backoff, unless the connection was short.
-            ScheduleReconnect(error, wasStable && ErrorPolicy.NeedsToken(code) ? TimeSpan.Zero : _loop.Backoff(_failures++));
+            if (!run.IsCancellationRequested)
+                ReconnectAfterClose(error, notice.IsCompleted ? notice.Result : null, wasStable);
         });
+    }
+
+    private void ReconnectAfterClose(Exception? error, HubException? notice, bool wasStable)
+    {
+        var cause = _notices.ExplainClose(error, notice);
+        var needsToken = ErrorPolicy.NeedsToken(notice?.GetErrorCode());
+        _nextCredentialsCheck = needsToken ? _loop.Now : _loop.Now + CredentialsCheckPause;
+
+        // Each attempt asks for a token again, so an expired or rejected one needs no backoff, unless the connection was short.
+        ScheduleReconnect(cause, wasStable && needsToken ? TimeSpan.Zero : NextBackoff());
     }
 
     private void ScheduleReconnect(Exception? cause, TimeSpan delay)
     {
-        // An HTTP error keeps its type, because applications check its status.
-        if (_signedOut is not null && (cause as HubException)?.GetErrorCode() is null)
-            cause = new HubException(_signedOut.Message, cause).WithCode(PresenceErrorCodes.Unauthenticated);
-        else if (cause is not HubException && ErrorPolicy.IsUnauthorized(cause))
-            cause!.WithCode(PresenceErrorCodes.Unauthenticated);
-
-        Error = cause;
-        Disconnected?.Invoke(cause);
+        Error = _notices.MarkIfUnauthenticated(cause);
+        Disconnected?.Invoke(Error);
         _reconnectTimer = _loop.After(delay, () => Connect());
+    }
+
+    private TimeSpan NextBackoff() => _loop.Backoff(_failures++);
+
+    private void EndBackoff()
+    {
+        _reconnectTimer?.Dispose();
+        _reconnectTimer = null;
     }
 
     private void SkipBackoff()
@@ -356,4 +374,6 @@ internal sealed class Connector
         if (_reconnectTimer is not null)
             Connect();
     }
+
+    private readonly record struct Attempt(TaskCompletionSource? Result, CancellationToken Run, CancellationToken CallerToken);
 }

@@ -23,6 +23,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
     private readonly Channel<FeedSubscriber> _joining = Channel.CreateUnbounded<FeedSubscriber>(new() { SingleReader = true });
     private readonly CancellationTokenSource _end = new();
 
+    // The two loops deliver one at a time, so that no batch reaches a new subscriber before its snapshot.
     private readonly SemaphoreSlim _deliveryLock = new(1, 1);
 
     // Snapshots given to new subscribers that are newer than View. A batch needs them to omit the changes that those subscribers have.
@@ -148,38 +149,22 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
     {
         // Not disposed: it has nothing to release, and cannot be disposed while it waits.
         var reader = _subscription!.ReadAllAsync().GetAsyncEnumerator(_end.Token);
-        var next = reader.MoveNextAsync().AsTask();
-        List<TopicDiff> diffs = [];
+        var pending = new PendingDiffs(reader, feeds.Tracker.Settings.SubscriberQueue);
+        long? sentAt = null;
         var lastChanges = 0;
-        for (long? sentAt = null; await next.ConfigureAwait(false); diffs = new(capacity: 1))
+        while (await pending.Next.ConfigureAwait(false))
         {
-            var window = feeds.Window.ForSize(_batchedSubscribers);
             var isQuiet = sentAt is not { } last || feeds.Window.IsQuiet(Clock.GetElapsedTime(last), lastChanges);
-            if (feeds.Window.NextTick(_batchedSubscribers, isQuiet) is { } tick)
-            {
-                await tick.ConfigureAwait(false);
-            }
-            else if (DelayAsync(sentAt, 0.8 * window) is { IsCompleted: false } delay)
-            {
-                await delay.ConfigureAwait(false);
-                TakeAvailable();
+            await WaitUntilDueAsync(pending, sentAt, isQuiet).ConfigureAwait(false);
+            if (ChooseWriteQueue(isQuiet) is { } queue)
+                await queue.YieldAsync().ConfigureAwait(false);
 
-                // A change in the last fifth of the window flushes the batch early, or it would wait for almost the whole next window.
-                await Task.WhenAny(next, DelayAsync(sentAt, window)).ConfigureAwait(false);
-            }
-
-            // A tick or a node's failure affects all topics at once, and each write holds a buffer until it is sent. So the topics queue.
-            if (feeds.Tracker.Protection.Latest.Heap != HeapState.HasRoom)
-                await feeds.Tracker.Protection.LowPriority.YieldAsync().ConfigureAwait(false);
-            else if (feeds.Window.QueuesWrites(isQuiet))
-                await feeds.Tracker.Load.Writers.YieldAsync().ConfigureAwait(false);
-
-            var now = Clock.GetTimestamp();
+            sentAt = Clock.GetTimestamp();
             await _deliveryLock.WaitAsync(_end.Token).ConfigureAwait(false);
             try
             {
-                TakeAvailable();
-                (sentAt, lastChanges) = (now, diffs.Sum(static diff => diff.Events.Length));
+                var diffs = pending.TakeBatch();
+                lastChanges = diffs.Sum(static diff => diff.Events.Length);
                 await DeliverBatchAsync(diffs).ConfigureAwait(false);
             }
             finally
@@ -187,15 +172,39 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
                 _deliveryLock.Release();
             }
         }
+    }
 
-        void TakeAvailable()
-        {
-            while (next.IsCompletedSuccessfully && next.Result && diffs.Count < feeds.Tracker.Settings.SubscriberQueue)
-            {
-                diffs.Add(reader.Current);
-                next = reader.MoveNextAsync().AsTask();
-            }
-        }
+    /// <summary>Waits for the shared tick of a busy node, or else for the end of the window that began with the previous batch.</summary>
+    private Task WaitUntilDueAsync(PendingDiffs pending, long? sentAt, bool isQuiet)
+    {
+        var window = feeds.Window.ForSize(_batchedSubscribers);
+        if (feeds.Window.NextTick(_batchedSubscribers, isQuiet) is { } tick)
+            return tick;
+
+        var earliestEnd = DelayAsync(sentAt, 0.8 * window);
+        return earliestEnd.IsCompleted ? Task.CompletedTask : FinishWindowAsync(earliestEnd, pending, sentAt, window);
+    }
+
+    private async Task FinishWindowAsync(Task earliestEnd, PendingDiffs pending, long? sentAt, TimeSpan window)
+    {
+        await earliestEnd.ConfigureAwait(false);
+        pending.ReadAvailable();
+
+        // A change in the last fifth of the window flushes the batch early, or it would wait for almost the whole next window.
+        await Task.WhenAny(pending.Next, DelayAsync(sentAt, window)).ConfigureAwait(false);
+    }
+
+    /// <summary>A tick or a node's failure affects all topics at once, and each write holds a buffer until it is sent.</summary>
+    /// <returns>The queue in which this topic waits behind the others, or null if it can write at once.</returns>
+    private LowPriorityQueue? ChooseWriteQueue(bool isQuiet)
+    {
+        // Waiting on a full heap is overload protection, so it reads Protection, which stays idle if the application has turned that off.
+        var protection = feeds.Tracker.Protection;
+        if (protection.Latest.Heap != HeapState.HasRoom)
+            return protection.LowPriority;
+
+        // Waiting behind other writers is part of batching, which that option does not affect, so it reads the real load.
+        return feeds.Window.QueuesWrites(isQuiet) ? feeds.Tracker.Load.Writers : null;
     }
 
     private async Task DeliverBatchAsync(List<TopicDiff> diffs)
