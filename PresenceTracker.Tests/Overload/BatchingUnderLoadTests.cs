@@ -1,7 +1,8 @@
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Library.Diagnostics;
+using PresenceTracker.Tests.Timeouts;
 
-namespace PresenceTracker.Tests.Timeouts;
+namespace PresenceTracker.Tests.Overload;
 
 /// <summary>How a node batches its pushes to peers and its writes to clients, under a load that the test chooses.</summary>
 public sealed class BatchingUnderLoadTests : VirtualNodesTest

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Tests.Timeouts;
 
-namespace PresenceTracker.Tests.Timeouts;
+namespace PresenceTracker.Tests.Lifecycle;
 
 /// <summary>Messages that requests publish late in a slow shutdown.</summary>
 public sealed class LateMessageTests : VirtualHostsTest

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Tests.Timeouts;
 
-namespace PresenceTracker.Tests.Timeouts;
+namespace PresenceTracker.Tests.Overload;
 
 /// <summary>Overload protection leaves an application alone if the load is its own, or if it has turned the protection off.</summary>
 public sealed class ApplicationLoadTests : VirtualNodesTest

@@ -1,7 +1,8 @@
 using System.Net.WebSockets;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.Tests.Timeouts;
 
-namespace PresenceTracker.Tests.Timeouts;
+namespace PresenceTracker.Tests.Overload;
 
 /// <summary>A connection with a backlog of messages, on a node whose load the test chooses.</summary>
 public sealed class MessageFloodTests : VirtualNodesTest

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Tests.Timeouts;
 
-namespace PresenceTracker.Tests.Timeouts;
+namespace PresenceTracker.Tests.Lifecycle;
 
 public sealed class WaitForPeersTests : VirtualNodesTest
 {

@@ -1,7 +1,8 @@
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Handlers;
+using PresenceTracker.Tests.Timeouts;
 
-namespace PresenceTracker.Tests.Timeouts;
+namespace PresenceTracker.Tests.Leases;
 
 /// <summary>What readers see while a stopping node hands a lease over, and where the lease goes.</summary>
 public sealed class LeaseMoveTests : VirtualHostsTest

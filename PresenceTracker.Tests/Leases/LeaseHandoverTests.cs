@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Tests.Timeouts;
 
-namespace PresenceTracker.Tests.Timeouts;
+namespace PresenceTracker.Tests.Leases;
 
 /// <summary>The leases of a node that stops with <see cref="PresenceTrackerOptions.LeaseHandover"/>.</summary>
 public sealed class LeaseHandoverTests : VirtualHostsTest

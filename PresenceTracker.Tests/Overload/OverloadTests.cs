@@ -7,8 +7,9 @@ using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Blazor;
 using PresenceTracker.Tests.Library.Diagnostics;
+using PresenceTracker.Tests.Timeouts;
 
-namespace PresenceTracker.Tests.Timeouts;
+namespace PresenceTracker.Tests.Overload;
 
 /// <summary>docs/operations/overload.md, on a node whose load the test chooses.</summary>
 public sealed class OverloadTests : VirtualNodesTest

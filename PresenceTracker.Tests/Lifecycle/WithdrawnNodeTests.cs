@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Hosting;
+using PresenceTracker.Tests.Timeouts;
 
-namespace PresenceTracker.Tests.Timeouts;
+namespace PresenceTracker.Tests.Lifecycle;
 
 /// <summary>The application's writes and loops on a node that has withdrawn, and waits for its host to stop.</summary>
 public sealed class WithdrawnNodeTests : VirtualHostsTest

@@ -1,9 +1,10 @@
 using PresenceTracker.Handlers;
 using PresenceTracker.Subscriptions;
 using PresenceTracker.Tests.Library.Actors;
+using PresenceTracker.Tests.Timeouts;
 using PresenceTracker.Transport;
 
-namespace PresenceTracker.Tests.Timeouts;
+namespace PresenceTracker.Tests.Leases;
 
 /// <summary>Subscribers that keep a list with <c>Add</c> and <c>Remove</c>, while presences are replaced without an event.</summary>
 public sealed class SubscriberListTests : VirtualHostsTest

@@ -1,4 +1,6 @@
-namespace PresenceTracker.Tests.Timeouts;
+using PresenceTracker.Tests.Timeouts;
+
+namespace PresenceTracker.Tests.Leases;
 
 /// <summary>An end that begins after a track has returned on another node, and before that track has replicated.</summary>
 public sealed class AcknowledgedTrackTests : VirtualNodesTest
