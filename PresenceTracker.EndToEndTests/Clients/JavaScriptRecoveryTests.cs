@@ -63,6 +63,7 @@ public sealed class JavaScriptRecoveryTests(ITestOutputHelper output)
     {
         await JavaScriptClient.BuiltAsync();
         var script = JavaScriptClient.SupportFile("real-server.js");
-        output.WriteLine(await ConsoleProcess.ExecuteAsync("node", [script, hub.ToString(), TestJwts.Secret, .. scenario]));
+        string[] node = ["node", script, hub.ToString(), TestJwts.Secret, .. scenario];
+        output.WriteLine(await ConsoleProcess.ExecuteAsync("env", [.. ReplaySeed.ForChildProcess, .. node]));
     }
 }

@@ -10,6 +10,6 @@ public sealed class JavaScriptUnitTests
 
         // Skips the pretest build, which has just run.
         string[] npmTest = ["npm", "--prefix", JavaScriptClient.Folder, "test", "--ignore-scripts"];
-        await ConsoleProcess.ExecuteAsync("env", [$"PRESENCE_SEEDS={Suite.SampleSize(200)}", .. npmTest]);
+        await ConsoleProcess.ExecuteAsync("env", [$"PRESENCE_SEEDS={Suite.SampleSize(200)}", .. ReplaySeed.ForChildProcess, .. npmTest]);
     }
 }

@@ -14,8 +14,8 @@ public sealed class TickLoopGuideTests(ITestOutputHelper output) : IDisposable
     [Fact]
     public async Task Both_servers_list_exactly_the_connected_players_after_random_quits()
     {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("UDP_SEED"), out var chosen) ? chosen : 1;
-        output.WriteLine($"Replay the schedule with UDP_SEED={seed}.");
+        var seed = ReplaySeed.Number ?? 1;
+        output.WriteLine(ReplaySeed.Command(seed, nameof(TickLoopGuideTests)));
         var random = new Random(seed);
 
         // A stall of this process must not disconnect its clients.

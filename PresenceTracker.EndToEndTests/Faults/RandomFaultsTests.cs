@@ -16,7 +16,6 @@ namespace PresenceTracker.EndToEndTests.Faults;
 /// </remarks>
 public sealed class RandomFaultsTests(ITestOutputHelper output)
 {
-    private const string SeedVariable = "PRESENCE_HOST_SEED";
     private const string SecondsVariable = "PRESENCE_HOST_SECONDS";
     private const int DefaultSeed = 1;
     private const int Hosts = 5;
@@ -58,9 +57,9 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
 
     private async Task RunAsync(string name, HostCluster cluster, ILinkFaults links, double coverageMin)
     {
-        var seed = ReadInteger(SeedVariable) ?? DefaultSeed;
-        var longTests = LongTests.AreOn ? "PRESENCE_LONG_TESTS=1 " : "";
-        var replay = $"{longTests}{SeedVariable}={seed} {SecondsVariable}={Seconds} dotnet test --filter {nameof(RandomFaultsTests)}";
+        var seed = ReplaySeed.Number ?? DefaultSeed;
+        string[] longTests = LongTests.AreOn ? ["PRESENCE_LONG_TESTS=1"] : [];
+        var replay = ReplaySeed.Command(seed, nameof(RandomFaultsTests), [.. longTests, $"{SecondsVariable}={Seconds}"]);
         output.WriteLine(replay);
         await WarmUpAsync(cluster);
         var (history, clock) = (new History(), Stopwatch.StartNew());

@@ -5,8 +5,6 @@ namespace PresenceTracker.EndToEndTests.Host;
 /// <summary>Runs the same searches on a Host with ICU and on one without it.</summary>
 public sealed class NameSearchTests(NameSearchTests.Hosts hosts, ITestOutputHelper output) : IClassFixture<NameSearchTests.Hosts>
 {
-    private const string SeedVariable = "PRESENCE_NAME_SEED";
-
     // Letters and digits of many scripts, with their marks.
     private static readonly (int First, int Last)[] Alphabets =
     [
@@ -129,10 +127,10 @@ public sealed class NameSearchTests(NameSearchTests.Hosts hosts, ITestOutputHelp
     [MemberData(nameof(UsesIcu))]
     public async Task A_unique_name_in_any_mix_of_scripts_is_the_first_match_of_its_own_text(bool usesIcu)
     {
-        var seeds = int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), out var one) ? [one] : Enumerable.Range(1, 100);
+        var seeds = ReplaySeed.Or(Enumerable.Range(1, 100));
         foreach (var seed in seeds)
         {
-            output.WriteLine($"Replay: {SeedVariable}={seed} dotnet test --filter {nameof(NameSearchTests)}");
+            output.WriteLine(ReplaySeed.Command(seed, nameof(NameSearchTests)));
             var name = RandomName(new Random(seed));
             var others = Enumerable.Range(0, 100).SelectMany(number => new[] { $"! {number} {name}", $"! {name}z{number}" });
             var room = await hosts.FillRoomAsync(usesIcu, [.. others, name]);

@@ -41,8 +41,8 @@ public sealed class StoredHostTests(PostgresServer server, ITestOutputHelper out
 
     private async Task KillRepeatedlyAsync(int rounds, string[] stores)
     {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("STORE_SEED"), out var given) ? given : 1;
-        output.WriteLine($"STORE_SEED={seed} PRESENCE_LONG_TESTS=soak dotnet test --filter Acknowledged_decisions");
+        var seed = ReplaySeed.Number ?? 1;
+        output.WriteLine(ReplaySeed.Command(seed, "Acknowledged_decisions", "PRESENCE_LONG_TESTS=soak"));
         var random = new Random(seed);
 
         // For each key, the reason of its last acknowledged ban, or null for an unban, and then those of unanswered calls.

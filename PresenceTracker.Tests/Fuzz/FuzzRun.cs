@@ -75,7 +75,7 @@ internal static class FuzzRun
             $"""
             {target.Name}, {input.Length} bytes: {fault}
             begins with: {Convert.ToHexString(input.AsSpan(0, Math.Min(input.Length, 200)))}
-            replay: PRESENCE_FUZZ_SEED={seed} PRESENCE_FUZZ_INPUTS=1 dotnet test --filter FullyQualifiedName~Fuzz
+            {ReplaySeed.Command(seed, nameof(FuzzTests), "PRESENCE_FUZZ_INPUTS=1")}
             """
         );
 }

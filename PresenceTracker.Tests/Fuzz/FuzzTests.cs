@@ -12,7 +12,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     private const int DefaultInputs = 100_000;
 
     private static readonly long Inputs = Number("PRESENCE_FUZZ_INPUTS") ?? Suite.SampleSize(DefaultInputs);
-    private static readonly ulong FirstSeed = (ulong?)Number("PRESENCE_FUZZ_SEED") ?? 1;
+    private static readonly ulong FirstSeed = (ulong)(ReplaySeed.Number ?? 1);
 
     [Fact]
     public void Every_decoder_accepts_or_cleanly_rejects_mutated_input()

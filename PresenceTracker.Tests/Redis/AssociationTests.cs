@@ -7,12 +7,10 @@ namespace PresenceTracker.Tests.Redis;
 /// <summary>The transport's framing, on a simulated pub/sub server.</summary>
 public sealed class AssociationTests
 {
-    private const string SeedVariable = "PRESENCE_FRAMES_SEED";
-
     [Fact]
     public void No_frame_is_delivered_after_a_gap_when_frames_are_dropped_delayed_repeated_and_cut()
     {
-        var seeds = int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), out var one) ? [one] : Enumerable.Range(1, 300);
+        var seeds = ReplaySeed.Or(Enumerable.Range(1, 300));
         var (delivered, broken) = (0, 0);
         foreach (var seed in seeds)
         {
@@ -23,7 +21,7 @@ public sealed class AssociationTests
             // Akka.Remote's heartbeats continue, so every gap is noticed.
             network.Ends.ToList().ForEach(end => end.Write(size: 8));
             network.DeliverAll();
-            var replay = $"replay: {SeedVariable}={seed} dotnet test --filter {nameof(AssociationTests)}";
+            var replay = ReplaySeed.Command(seed, nameof(AssociationTests));
             foreach (var end in network.Ends)
             {
                 Assert.True(end.Received.SequenceEqual(Enumerable.Range(0, end.Received.Count)), $"a gap or a repetition; {replay}");

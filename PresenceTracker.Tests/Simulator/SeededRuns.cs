@@ -5,9 +5,7 @@ namespace PresenceTracker.Tests.Simulator;
 /// <summary>Runs a random test for consecutive seeds, and prints the replay command if one fails.</summary>
 internal static class SeededRuns
 {
-    /// <param name="variablePrefix">
-    /// The prefix of two environment variables: PREFIX_SEED sets the first seed (default 1), and PREFIX_RUNS the number of runs.
-    /// </param>
+    /// <param name="variablePrefix">PREFIX_RUNS sets the number of runs. PRESENCE_SEED sets the first seed (default 1).</param>
     /// <param name="requiredCoverage">Situations that at least half of the runs must cover, unless a seed is set.</param>
     /// <param name="run">Runs one seed, and returns the situations that it covered.</param>
     /// <param name="runsByDefault">The number of runs if neither variable is set.</param>
@@ -21,10 +19,10 @@ internal static class SeededRuns
         int runsByDefault = 100
     )
     {
-        var seedText = Environment.GetEnvironmentVariable($"{variablePrefix}_SEED");
-        var first = seedText is null ? 1 : ulong.Parse(seedText, CultureInfo.InvariantCulture);
+        var replayed = ReplaySeed.Number;
+        var first = (ulong)(replayed ?? 1);
         var runsText = Environment.GetEnvironmentVariable($"{variablePrefix}_RUNS")
-            ?? (seedText is null ? $"{Suite.SampleSize(runsByDefault)}" : "1");
+            ?? (replayed is null ? $"{Suite.SampleSize(runsByDefault)}" : "1");
         var runs = int.Parse(runsText, CultureInfo.InvariantCulture);
         var coverage = new SortedDictionary<string, int>(StringComparer.Ordinal);
         for (var seed = first; seed < first + (ulong)runs; seed++)
@@ -38,13 +36,13 @@ internal static class SeededRuns
             }
             catch
             {
-                output.WriteLine($"{variablePrefix}_SEED={seed} dotnet test --filter FullyQualifiedName~{test}");
+                output.WriteLine(ReplaySeed.Command(seed, test));
                 throw;
             }
         }
 
         output.WriteLine(string.Join(", ", coverage.Select(entry => $"{entry.Key}: {entry.Value} of {runs} runs")));
-        if (seedText is not null)
+        if (replayed is not null)
         {
             return null;
         }

@@ -4,8 +4,7 @@ public sealed class RandomCallOrderTests
 {
     private const int CallCount = 600;
 
-    public static TheoryData<int> Seeds =>
-        Variable("CALL_ORDER_SEED") is { } seed ? [seed] : [.. Enumerable.Range(1, Variable("CALL_ORDER_RUNS") ?? 6)];
+    public static TheoryData<int> Seeds => [.. ReplaySeed.Or(Enumerable.Range(1, Variable("CALL_ORDER_RUNS") ?? 6))];
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -33,7 +32,7 @@ public sealed class RandomCallOrderTests
         Assert.True(
             expected.SequenceEqual(actual),
             $"Expected and actual: {expected.Zip(actual).FirstOrDefault(pair => pair.First != pair.Second)}\n"
-                + $"Replay: CALL_ORDER_SEED={seed} dotnet test PresenceTracker.Tests --filter {nameof(RandomCallOrderTests)}"
+                + ReplaySeed.Command(seed, nameof(RandomCallOrderTests))
         );
     }
 

@@ -4,7 +4,7 @@ using PresenceTracker.Tests.Simulator;
 namespace PresenceTracker.Tests.Protocol.Broadcast;
 
 /// <summary>
-/// Tests broadcasts on random graphs whose links are added and removed. BROADCAST_RUNS sets the number of runs, and BROADCAST_SEED the
+/// Tests broadcasts on random graphs whose links are added and removed. BROADCAST_RUNS sets the number of runs, and PRESENCE_SEED the
 /// first seed.
 /// </summary>
 [Trait(Suite.Name, Suite.Sampled)]

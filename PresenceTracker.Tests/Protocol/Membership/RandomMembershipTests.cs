@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Protocol.Membership;
 /// <summary>
 /// Injects random faults into a cluster of up to eight nodes, and then lets it recover.
 /// <see cref="PresenceTracker.Simulator.Checkers.MembershipOrder"/>
-/// checks the order of each node's effects. MEMBERSHIP_RUNS sets the number of runs, and MEMBERSHIP_SEED the first seed.
+/// checks the order of each node's effects. MEMBERSHIP_RUNS sets the number of runs, and PRESENCE_SEED the first seed.
 /// </summary>
 [Trait(Suite.Name, Suite.Sampled)]
 public sealed class RandomMembershipTests(ITestOutputHelper output)

@@ -8,7 +8,7 @@ namespace PresenceTracker.Tests.Protocol.Overlay;
 /// Injects random faults into overlays (HyParView) of up to 40 nodes, and then lets them recover. Each node's lists of neighbors and of
 /// replacements (its views) must stay bounded throughout. In the end, links must be symmetric and the overlay connected. In rare runs, a
 /// group of nodes has full views and knows no other node. HyParView cannot detect such an island, so the test gives it a node to join
-/// through, a contact. OVERLAY_RUNS sets the number of runs, and OVERLAY_SEED the first seed.
+/// through, a contact. OVERLAY_RUNS sets the number of runs, and PRESENCE_SEED the first seed.
 /// </summary>
 [Trait(Suite.Name, Suite.Sampled)]
 public sealed class RandomOverlayTests(ITestOutputHelper output)

@@ -21,16 +21,13 @@ public sealed class RandomOveruseTests(ITestOutputHelper output) : WebServerTest
     private readonly List<Misbehaving> _clients = [];
     private readonly FakeTimeProvider _time = new();
 
-    public static TheoryData<ulong> Seeds =>
-        Environment.GetEnvironmentVariable("PRESENCE_OVERUSE_SEED") is { } seed
-            ? [ulong.Parse(seed)]
-            : [.. Enumerable.Range(1, LongTests.AreOn ? 10 : 1).Select(seed => (ulong)seed)];
+    public static TheoryData<ulong> Seeds => [.. ReplaySeed.Or(Enumerable.Range(1, LongTests.AreOn ? 10 : 1)).Select(seed => (ulong)seed)];
 
     [Theory]
     [MemberData(nameof(Seeds))]
     public async Task Queued_bytes_stay_within_the_budgets_and_other_clients_lose_nothing(ulong seed)
     {
-        output.WriteLine($"Replay: PRESENCE_LONG_TESTS=1 PRESENCE_OVERUSE_SEED={seed} dotnet test --filter {nameof(RandomOveruseTests)}");
+        output.WriteLine(ReplaySeed.Command(seed, nameof(RandomOveruseTests), "PRESENCE_LONG_TESTS=1"));
         var app = DisposeAfterTest(
             await HubApp.StartAsync(
                 add: services => services.AddSingleton<TimeProvider>(_time),

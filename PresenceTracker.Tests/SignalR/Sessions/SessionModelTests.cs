@@ -6,16 +6,13 @@ using PresenceTracker.Tests.SignalR.Sessions.Model;
 
 namespace PresenceTracker.Tests.SignalR.Sessions;
 
-/// <summary>The session's state machine under a seeded checker. Set <c>SESSION_SEED</c> to replay one history.</summary>
+/// <summary>The session's state machine under a seeded checker. Set <c>PRESENCE_SEED</c> to replay one history.</summary>
 public sealed class SessionModelTests
 {
     private const int QuickSeeds = 2_000;
 
     [Fact]
-    public void The_session_keeps_its_rules_in_random_histories() =>
-        AssertSeedsPass(
-            Environment.GetEnvironmentVariable("SESSION_SEED") is { } seed ? [int.Parse(seed)] : Enumerable.Range(1, QuickSeeds)
-        );
+    public void The_session_keeps_its_rules_in_random_histories() => AssertSeedsPass(ReplaySeed.Or(Enumerable.Range(1, QuickSeeds)));
 
     [Fact]
     [Trait(Suite.Name, Suite.Slow)]
@@ -61,7 +58,7 @@ public sealed class SessionModelTests
         foreach (var seed in seeds)
         {
             if (SessionSimulation.FindViolation(seed) is { } violation)
-                Assert.Fail($"Replay: SESSION_SEED={seed} dotnet test --filter rules_in_random_histories\n{violation}");
+                Assert.Fail($"{ReplaySeed.Command(seed, nameof(The_session_keeps_its_rules_in_random_histories))}\n{violation}");
         }
     }
 

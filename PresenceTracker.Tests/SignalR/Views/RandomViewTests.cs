@@ -11,8 +11,6 @@ namespace PresenceTracker.Tests.SignalR.Views;
 [Trait(Suite.Name, Suite.Sampled)]
 public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
 {
-    private const string SeedVariable = "PRESENCE_VIEW_SEED";
-
     private static readonly string[] Topics = [Room, "room:2"];
     private static readonly string?[] Roles = [null, "admin", "agent", "agent2"];
     private static readonly string[] Names = ["", "A", "an", "Änn", "Ann-Marie Berg", "ann-marie Adler", "Bo", "bob"];
@@ -29,15 +27,9 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
     private bool _isGrouped;
     private bool _isSearched;
 
-    public static TheoryData<int> Seeds =>
-        int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), out var seed) ? [seed]
-        : LongTests.AreOn ? [1, 2, 3, 4, 6]
-        : [1, 2];
+    public static TheoryData<int> Seeds => [.. ReplaySeed.Or(LongTests.AreOn ? [1, 2, 3, 4, 6] : [1, 2])];
 
-    public static TheoryData<int> SearchSeeds =>
-        int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), out var seed) ? [seed]
-        : LongTests.AreOn ? [1, 2, 3]
-        : [1, 3];
+    public static TheoryData<int> SearchSeeds => [.. ReplaySeed.Or(LongTests.AreOn ? [1, 2, 3] : [1, 3])];
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -96,7 +88,7 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
 
     private async Task RunAsync(int seed, int keys)
     {
-        output.WriteLine($"Replay: {SeedVariable}={seed} dotnet test --filter {nameof(RandomViewTests)}");
+        output.WriteLine(ReplaySeed.Command(seed, nameof(RandomViewTests)));
         _random = new Random(seed);
         _keys = [.. Enumerable.Range(0, keys).Select(number => $"user{number}")];
         await StartClusterAsync();

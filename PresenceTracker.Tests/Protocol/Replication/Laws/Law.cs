@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using System.Text.RegularExpressions;
 using CsCheck;
 
 namespace PresenceTracker.Tests.Protocol.Replication.Laws;
@@ -24,26 +23,12 @@ internal static class Law
         [CallerMemberName] string law = ""
     )
     {
-        var seed = Environment.GetEnvironmentVariable("PRESENCE_LAW_SEED");
+        var seed = ReplaySeed.OfProperty;
         var count = seed is not null ? 1 : CasesOf(Environment.GetEnvironmentVariable("PRESENCE_LAW_CASES"));
         var classes = Enum.GetValues<LawCoverage>().Where(item => required.HasFlag(item) && int.PopCount((int)item) == 1).ToArray();
         var seen = new int[classes.Length];
         var watch = Stopwatch.StartNew();
-        try
-        {
-            if (seed is null)
-                cases.ForAll(Run, count);
-            else
-                cases.Sample(Run, seed: seed, iter: count);
-        }
-        catch (CsCheckException failure)
-        {
-            var found = Regex.Match(failure.Message, "seed: \"([^\"]+)\"", RegexOptions.IgnoreCase).Groups[1].Value;
-            throw new CsCheckException(
-                $"Replay: PRESENCE_LAW_SEED={found} dotnet test --filter FullyQualifiedName~{suite}.{law}\n{failure.Message}",
-                failure.InnerException
-            );
-        }
+        cases.ForAll(Run, count, $"{suite}.{law}");
 
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{law}: {count:N0} cases in {watch.Elapsed.TotalSeconds:F1} s"));
         var shares = classes.Zip(seen, (item, times) => (Class: item, Share: (double)times / count)).ToList();

@@ -1,4 +1,3 @@
-using System.Globalization;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Timeouts;
 
@@ -8,18 +7,13 @@ namespace PresenceTracker.Tests.SignalR.Hubs.Rooms;
 [Trait(Suite.Name, Suite.Sampled)]
 public sealed class RoomFailureTests : VirtualNodesTest
 {
-    private const string SeedVariable = "PRESENCE_ROOMS_SEED";
-
     private static readonly string[] Rooms = ["a", "b", "c"];
 
     private readonly List<HubApp> _servers = [];
     private readonly ConcurrentQueue<GuestClient> _clients = [];
     private bool _isPerConnection;
 
-    public static TheoryData<int> Seeds =>
-        Environment.GetEnvironmentVariable(SeedVariable) is { } seed
-            ? [int.Parse(seed, CultureInfo.InvariantCulture)]
-            : [.. Enumerable.Range(1, LongTests.AreOn ? 20 : 2)];
+    public static TheoryData<int> Seeds => [.. ReplaySeed.Or(Enumerable.Range(1, LongTests.AreOn ? 20 : 2))];
 
     [Theory]
     [InlineData("reload", 0)]
@@ -55,7 +49,7 @@ public sealed class RoomFailureTests : VirtualNodesTest
     [MemberData(nameof(Seeds))]
     public async Task The_lists_of_30_clients_stay_right_through_a_pause_a_kill_a_rolling_restart_and_a_partition(int seed)
     {
-        var (random, replay) = (new Random(seed), $"Replay with {SeedVariable}={seed}");
+        var (random, replay) = (new Random(seed), ReplaySeed.Command(seed, nameof(RoomFailureTests)));
         _isPerConnection = seed % 2 == 0;
         await StartServersAsync();
         var people = Enumerable.Range(0, 30).Select(number => new Person(number % 5 == 0 ? null : $"user{number}", $"{number}")).ToList();
@@ -137,7 +131,7 @@ public sealed class RoomFailureTests : VirtualNodesTest
             }
 
             string[] errors = [.. Differences(), .. _clients.SelectMany(client => client.Errors)];
-            Assert.True(errors.Length == 0, $"{replay}. After {after}:\n{string.Join('\n', errors.Distinct().Take(5))}");
+            Assert.True(errors.Length == 0, $"{replay}\nAfter {after}:\n{string.Join('\n', errors.Distinct().Take(5))}");
         }
 
         IEnumerable<string> Differences() =>

@@ -88,7 +88,7 @@ const scenarios = {
   /** The short form of model.test.js. */
   async model() {
     const seed = Number(process.env.PRESENCE_SEED ?? 1);
-    console.log(`Replay with PRESENCE_SEED=${seed}`);
+    console.log(`Replay: PRESENCE_SEED=${seed} dotnet test --filter JavaScriptRecoveryTests.The_client_converges`);
     await Promise.all(fc.sample(histories({ isRealTime: true }), { seed, numRuns: 12, unbiased: true }).map(async (commands, index) => {
       const prefix = `run${index}-`;
       const world = { server: hostFor(prefix), prefix, wait: sleep, idleMs: 1000, eventually };
