@@ -23,7 +23,7 @@ internal static class PresenceHubProgram
     /// <summary>Selects the tracker, and adds <see cref="ViewServerSetup"/>.</summary>
     public const string OursWithViews = "presence-views";
 
-    /// <summary>Selects the tracker, and serves <see cref="RoomsHub"/> in place of the built-in hub.</summary>
+    /// <summary>Selects the tracker, and serves <c>RoomsHub</c> in place of the built-in hub.</summary>
     public const string OursWithRooms = "presence-rooms";
 
     /// <param name="kind">One of the three constants above, <see cref="HubProgram.Ours"/> or <see cref="HubProgram.Redis"/>.</param>
@@ -47,8 +47,10 @@ internal static class PresenceHubProgram
         if (kind == OursWithViews)
             ViewServerSetup.AddServices(builder.Services);
         var signalR = builder.Services.AddSignalR().AddPresence();
+#if ROOMS
         if (kind == OursWithRooms)
             RoomsHub.AddTo(signalR);
+#endif
         if (kind == OursWithOnlineList)
         {
             signalR.AddPresenceBackplane();
@@ -61,9 +63,11 @@ internal static class PresenceHubProgram
         }
 
         await using var app = builder.Build();
+#if ROOMS
         if (kind == OursWithRooms)
             app.MapHub<RoomsHub>(RoomsPath);
-        else
+#endif
+        if (kind != OursWithRooms)
             app.MapPresenceHub(RoomsPath);
         MapPages(app);
         if (kind == OursWithViews)

@@ -1,3 +1,4 @@
+#if ROOMS
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -27,3 +28,4 @@ internal sealed class RoomsHub(HubRooms<RoomsHub.Value> rooms) : Hub
 
     internal sealed record Value(string V);
 }
+#endif
