@@ -80,7 +80,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         if (endedAt > stamp)
             return new TrackResult(TrackStatus.Tracked, track.Ref);
 
-        // The default visibility is no write, so it must not show a user whom an unknown copy hides.
+        // The default visibility is no write, so it must not show a user that an unknown copy hides.
         var (term, stamps) = (set.NextTerm(track.Id), new LeaseStamps(stamp, stamp, track.IsInvisible is null ? endedAt : stamp));
         if (track.Predecessor is { Copy: var copy } predecessor)
         {

@@ -77,7 +77,7 @@ public sealed class LeaseConflictTests
     }
 
     [Fact]
-    public void Track_without_a_visibility_does_not_show_a_user_whom_an_earlier_copy_hides()
+    public void Track_without_a_visibility_does_not_show_a_user_that_an_earlier_copy_hides()
     {
         var earlier = LeaseStamps.All(_core.Clock.Next());
         Write(Track(Own));
