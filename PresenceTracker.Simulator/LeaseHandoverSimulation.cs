@@ -28,7 +28,7 @@ internal sealed class LeaseHandoverSimulation
         options = options with
         {
             HasTables = true,
-            BusyShare = SwarmOptions.BusyShareOf(seed),
+            BacklogShare = SwarmOptions.BacklogShareOf(seed),
             DelayMean = TimeSpan.FromMilliseconds(_prng.Pick<double>([0.3, 5])),
             Reporting = hasSlowReceiver || _prng.Chance(0.5) ? SimulatedReporter.OptionsOf(options) : null,
         };

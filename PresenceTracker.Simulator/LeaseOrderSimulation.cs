@@ -27,7 +27,7 @@ internal sealed class LeaseOrderSimulation
         var options = SwarmOptions.Default(seed, nodes: _prng.Between(3, 5), shards: _prng.Between(1, 2));
         options = options with
         {
-            BusyShare = SwarmOptions.BusyShareOf(seed),
+            BacklogShare = SwarmOptions.BacklogShareOf(seed),
             DelayMean = TimeSpan.FromMilliseconds(_prng.Pick<double>([0.3, 5])),
             DriftMax = _hasWrongClocks ? 0.0001 : 0,
             Replication = options.Replication with { FlushWindow = TimeSpan.FromMilliseconds(_prng.Pick<double>([5, 100])) },

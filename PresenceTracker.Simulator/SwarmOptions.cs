@@ -21,7 +21,7 @@ internal sealed record SwarmOptions
     private const double LimitsShare = 0.2;
     private const ulong InvisibleEvery = 3;
     private const ulong SlowLinksEvery = 4;
-    private const ulong BusyEvery = 5;
+    private const ulong BacklogEvery = 5;
 
     public required ulong Seed { get; init; }
 
@@ -66,7 +66,7 @@ internal sealed record SwarmOptions
     public required TopologyOptions Topology { get; init; }
 
     /// <summary>The share of local changes at which a node is busy, so that they wait for a frame.</summary>
-    public double BusyShare { get; init; }
+    public double BacklogShare { get; init; }
 
     /// <summary>How far each monotonic clock can drift, in seconds per second, unless <see cref="FaultKind.ClockDrift"/> applies.</summary>
     public double DriftMax { get; init; }
@@ -135,8 +135,8 @@ internal sealed record SwarmOptions
     }
 
     /// <summary>Of five seeds, one has nodes that are always busy, and one has nodes that are busy half of the time.</summary>
-    public static double BusyShareOf(ulong seed) =>
-        (seed % BusyEvery) switch
+    public static double BacklogShareOf(ulong seed) =>
+        (seed % BacklogEvery) switch
         {
             1 => 1,
             3 => 0.5,
@@ -216,7 +216,7 @@ internal sealed record SwarmOptions
         options = options with { Delivery = new() { PresumedDeadAfter = options.Membership.RemovedAfter / 3 } };
         options = options with
         {
-            BusyShare = BusyShareOf(seed),
+            BacklogShare = BacklogShareOf(seed),
             Gossip = options.Gossip with { FrameBytesMax = options.Replication.Set.MessageBytesMax },
         };
         var limits = new Prng(seed ^ LimitsSalt);

@@ -93,7 +93,7 @@ public abstract record GossipTimer(ulong Token)
     /// <summary>Pushes of that peer have been handled and must be acknowledged now.</summary>
     public sealed record AckDue(NodeId Peer, ulong Token) : GossipTimer(Token);
 
-    /// <summary>A busy node must send the deltas that it has collected.</summary>
+    /// <summary>A node with a backlog must send the deltas that it has collected.</summary>
     internal sealed record FrameDue(ulong Token) : GossipTimer(Token);
 
     /// <summary>The peer's digest differs from ours, and its contexts have not arrived in time.</summary>

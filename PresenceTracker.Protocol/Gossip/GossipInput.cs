@@ -53,10 +53,10 @@ public abstract record GossipInput : IPartMessage
     public sealed record LocalChange(ImmutableArray<ReplicaChanges> Deltas) : GossipInput
     {
         /// <summary>Whether the node has a backlog of work, so that the deltas may wait for the next frame.</summary>
-        internal bool IsNodeBusy { get; init; }
+        internal bool HasBacklog { get; init; }
     }
 
-    /// <summary>The node is no longer busy, so the deltas that wait for a frame are due.</summary>
+    /// <summary>The node has worked off its backlog, so the deltas that wait for a frame are due.</summary>
     internal sealed record BacklogHandled : GossipInput;
 
     /// <summary>The node is about to withdraw its presences, or to leave the cluster.</summary>

@@ -3,9 +3,9 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Sends this node's changes to its peers. An idle node sends each delta at once. A busy node collects the deltas of all its shards, and
-/// sends each peer one frame, because a message costs far more CPU time than a change in it. The frame is sent when the node has worked off
-/// its backlog, and at the latest after <see cref="FrameInterval"/>.
+/// Sends this node's changes to its peers. An idle node sends each delta at once. A node with a backlog collects the deltas of all its
+/// shards, and sends each peer one frame, because a message costs far more CPU time than a change in it. The frame is sent when the node
+/// has worked off its backlog, and at the latest after <see cref="FrameInterval"/>.
 /// </summary>
 /// <remarks>In a large cluster, the node broadcasts its changes through a few neighbors instead, and only the shards batch them.</remarks>
 internal sealed class PushSender(GossipState state)
@@ -36,7 +36,7 @@ internal sealed class PushSender(GossipState state)
         if (state.Peers.Count == 0)
             return;
 
-        var mayWait = change.IsNodeBusy && !_isDeparting;
+        var mayWait = change.HasBacklog && !_isDeparting;
         if (!mayWait && _collected.Count == 0)
         {
             Send(change.Deltas.AsSpan(), fitsInFrame: false, step);

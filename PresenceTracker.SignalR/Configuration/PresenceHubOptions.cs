@@ -133,7 +133,7 @@ public sealed class PresenceHubOptions
     /// <summary>
     /// Sets how long a topic's presence changes are batched into one diff: this value times the number of this node's connections in the
     /// topic. The first change after a quiet period is sent at once. Zero disables batching. Default: 100 µs, so a room of 300 gets a diff
-    /// every 30 ms. Unless you set it, a busy node also collects the changes of smaller topics for 50 ms, and queues their writes.
+    /// every 30 ms. Unless you set it, a busy node also collects the changes of smaller topics for 50 ms, and topics can queue to write.
     /// </summary>
     /// <remarks>
     /// If you bind these options with .NET's configuration binder, it can assign this property even if the section has no such key, which

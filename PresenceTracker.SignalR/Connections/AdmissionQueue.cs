@@ -2,7 +2,7 @@ namespace PresenceTracker.SignalR.Connections;
 
 /// <summary>
 /// Admits new connections in order, a few per round, so that a reconnect storm leaves CPU time for connected clients. A round lasts longer
-/// on a busy node. Thread-safe.
+/// while the thread pool has queued work. Thread-safe.
 /// </summary>
 /// <param name="nextRound">Completes when the node can take on more connections.</param>
 internal sealed class AdmissionQueue(int perRound, Func<Task> nextRound, TimeProvider time)

@@ -40,10 +40,10 @@ internal sealed class SimulatedHeartbeat(SimulatedNode node, NodeId self, Prng p
     protected override void Receive(object message)
     {
         message = message is GossipEnvelope envelope ? new GossipInput.MessageReceived(envelope.Sender, envelope.Message) : message;
-        if (message is GossipInput.LocalChange change && _load.Chance(Node.Options.BusyShare))
+        if (message is GossipInput.LocalChange change && _load.Chance(Node.Options.BacklogShare))
         {
             // A blocked thread pool never reports the end of its backlog.
-            message = change with { IsNodeBusy = true };
+            message = change with { HasBacklog = true };
             if (_load.Chance(0.5))
                 Schedule(new GossipInput.BacklogHandled(), _load.Between(TimeSpan.Zero, 2 * PushSender.FrameInterval));
         }

@@ -35,7 +35,7 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerAct
                 break;
             case GossipInput.LocalChange change when CollectsFrames && (_hasBacklog || Runtime.Load.HasBacklog):
                 WatchBacklog();
-                message = change with { IsNodeBusy = true };
+                message = change with { HasBacklog = true };
                 break;
             case GossipInput.BacklogHandled:
                 _hasBacklog = false;

@@ -6,7 +6,7 @@ namespace PresenceTracker.Load;
 
 /// <summary>
 /// Knows how long work waits in this process, and how full its heap is. Batching, admission, membership, health and metrics read it. It
-/// samples only while a node is running. See "Overload" in docs/internals/decisions.md. Thread-safe.
+/// samples only while a node is running. "Load signals" in docs/internals/flow.md lists what each signal delays. Thread-safe.
 /// </summary>
 internal sealed class ProcessLoad
 {

@@ -3,7 +3,7 @@ using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
-/// <summary>A busy node collects the deltas of its shards, and sends each peer one frame.</summary>
+/// <summary>A node with a backlog collects the deltas of its shards, and sends each peer one frame.</summary>
 public sealed class PushFrameTests
 {
     private readonly CoreDriver _core = Synced(options: null, B, C);
@@ -122,5 +122,5 @@ public sealed class PushFrameTests
     }
 
     private List<GossipEffect> ChangeWhileBusy(int shard, ulong to, int bytes = 0) =>
-        _core.Feed(new GossipInput.LocalChange([Delta(Replica(Self, shard), to - 1, to, bytes: bytes)]) { IsNodeBusy = true });
+        _core.Feed(new GossipInput.LocalChange([Delta(Replica(Self, shard), to - 1, to, bytes: bytes)]) { HasBacklog = true });
 }
