@@ -30,7 +30,11 @@ internal sealed class LeaseOrderSimulation
             BacklogShare = SwarmOptions.BacklogShareOf(seed),
             DelayMean = TimeSpan.FromMilliseconds(_prng.Pick<double>([0.3, 5])),
             DriftMax = _hasWrongClocks ? 0.0001 : 0,
-            Replication = options.Replication with { FlushWindow = TimeSpan.FromMilliseconds(_prng.Pick<double>([5, 100])) },
+            Replication = options.Replication with
+            {
+                FlushWindow = TimeSpan.FromMilliseconds(_prng.Pick<double>([0, 5, 100])),
+                DeltasPerSecondMax = null,
+            },
         };
         _cluster = new SimulatedCluster(options, [new DiffChecker(), new GhostChecker()], isTraced, trace);
         _cluster.Workload.Stop();

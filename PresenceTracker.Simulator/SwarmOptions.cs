@@ -22,6 +22,7 @@ internal sealed record SwarmOptions
     private const ulong InvisibleEvery = 3;
     private const ulong SlowLinksEvery = 4;
     private const ulong BacklogEvery = 5;
+    private const ulong FixedWindowEvery = 2;
 
     public required ulong Seed { get; init; }
 
@@ -65,7 +66,7 @@ internal sealed record SwarmOptions
 
     public required TopologyOptions Topology { get; init; }
 
-    /// <summary>The share of local changes at which a node is busy, so that they wait for a frame.</summary>
+    /// <summary>The share of local changes at which a node has a backlog, so that they wait for a frame.</summary>
     public double BacklogShare { get; init; }
 
     /// <summary>How far each monotonic clock can drift, in seconds per second, unless <see cref="FaultKind.ClockDrift"/> applies.</summary>
@@ -134,7 +135,7 @@ internal sealed record SwarmOptions
         };
     }
 
-    /// <summary>Of five seeds, one has nodes that are always busy, and one has nodes that are busy half of the time.</summary>
+    /// <summary>Of five seeds, one has nodes that always have a backlog, and one has nodes that have one half of the time.</summary>
     public static double BacklogShareOf(ulong seed) =>
         (seed % BacklogEvery) switch
         {
@@ -201,6 +202,8 @@ internal sealed record SwarmOptions
             },
             Replication = new ReplicationOptions
             {
+                // These workloads stay far below the budget, so only a fixed window leaves changes waiting for a flush.
+                DeltasPerSecondMax = seed % FixedWindowEvery == 0 ? null : new ReplicationOptions().DeltasPerSecondMax,
                 PullPartsMax = prng.Between(2, 4),
                 Set = new PresenceSetOptions
                 {

@@ -11,7 +11,8 @@ namespace PresenceTracker.Protocol.Replication;
 /// w = n/b × (1 − b/c). Neither n nor c depends on the window, so there is no feedback that could oscillate.
 /// </remarks>
 /// <param name="deltasPerSecond">The budget b of this shard.</param>
-internal sealed class AdaptiveWindow(double deltasPerSecond)
+/// <param name="bulkWindow">The shortest window while this shard's own changes far exceed that budget, as during a bulk load.</param>
+internal sealed class AdaptiveWindow(double deltasPerSecond, TimeSpan bulkWindow)
 {
     /// <summary>
     /// The longest window, and the period over which the load is counted, so that a busy writer appears in every period. A heuristic: it
@@ -22,8 +23,12 @@ internal sealed class AdaptiveWindow(double deltasPerSecond)
     // An inner node of the broadcast tree forwards each delta to up to four neighbors. With this share, it sends twice the budget.
     private const double BroadcastShare = 0.4;
 
+    // In budgets. Below this rate, a wait saves a single writer less than a tenth of its CPU time. See decision 21.
+    private const int BulkRateMin = 6;
+
     private readonly SortedSet<ulong> _writers = [];
     private double _changes;
+    private double _ownChanges;
     private bool _isBroadcast;
     private MonotonicTime _periodStart;
     private TimeSpan _previous;
@@ -37,7 +42,13 @@ internal sealed class AdaptiveWindow(double deltasPerSecond)
         _changes += delta.To - delta.From;
     }
 
-    /// <returns>Zero while the cluster makes fewer changes than the budget; at most <see cref="Max"/>.</returns>
+    public void CountOwn(ulong changes, MonotonicTime now)
+    {
+        Advance(now);
+        _ownChanges += changes;
+    }
+
+    /// <returns>Zero while the cluster makes fewer changes than the budget.</returns>
     public TimeSpan Length(MonotonicTime now)
     {
         Advance(now);
@@ -50,7 +61,8 @@ internal sealed class AdaptiveWindow(double deltasPerSecond)
     private TimeSpan OfCurrentPeriod()
     {
         var budget = deltasPerSecond * Max.TotalSeconds * (_isBroadcast ? BroadcastShare : 1);
-        return _changes <= budget ? TimeSpan.Zero : Max * Math.Min(1, _writers.Count / budget * (1 - (budget / _changes)));
+        var window = _changes <= budget ? TimeSpan.Zero : Max * Math.Min(1, _writers.Count / budget * (1 - (budget / _changes)));
+        return window < bulkWindow && _ownChanges > BulkRateMin * deltasPerSecond * Max.TotalSeconds ? bulkWindow : window;
     }
 
     private void Advance(MonotonicTime now)
@@ -62,6 +74,6 @@ internal sealed class AdaptiveWindow(double deltasPerSecond)
         _previous = age < 2 * Max ? OfCurrentPeriod() : TimeSpan.Zero;
         _periodStart = now;
         _writers.Clear();
-        (_changes, _isBroadcast) = (0, false);
+        (_changes, _ownChanges, _isBroadcast) = (0, 0, false);
     }
 }

@@ -5,18 +5,15 @@ namespace PresenceTracker.Protocol.Replication;
 /// <summary>
 /// Decides when the shard flushes, that is, sends its unsent writes to other nodes as deltas. A flush starts a window, and writes within it
 /// wait for its end. So a burst becomes a few messages, and a single change never waits. If the cluster has a budget of deltas per second,
-/// the window grows under load. Otherwise it is fixed.
+/// <see cref="AdaptiveWindow"/> sets the window, which is zero below that budget. Otherwise the window is fixed.
 /// </summary>
 internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, ReplicationOptions options, TokenSource tokens)
 {
     // The shards split the budget. With many, an equal share would be so small that one busy topic slows down a cluster of three nodes.
     private const int BudgetSharesMax = 8;
 
-    // A heuristic. At a quarter of the maximum rate, fewer than 1 in 1,000 random arrivals then wait.
-    private const int SavedWindowsMax = 3;
-
     private readonly AdaptiveWindow? _adaptive = options.DeltasPerSecondMax is { } budget
-        ? new AdaptiveWindow((double)budget / Math.Min(options.Set.ShardCount ?? 1, BudgetSharesMax))
+        ? new AdaptiveWindow((double)budget / Math.Min(options.Set.ShardCount ?? 1, BudgetSharesMax), options.FlushWindow)
         : null;
 
     private MonotonicTime _end = new(long.MinValue);
@@ -46,7 +43,8 @@ internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, Repli
         }
 
         var deltas = set.OwnOperationsAfter(set.FlushedTo!.Value);
-        (set.FlushedTo, _end) = (set.Context, NextEnd(now));
+        _adaptive?.CountOwn(set.Context - set.FlushedTo.Value, now);
+        (set.FlushedTo, _end) = (set.Context, now + (_adaptive?.Length(now) ?? options.FlushWindow));
         reports.Report(set.Self, effects);
 
         // Empty if one window had more writes than the log holds. The peers then catch up when gossip next compares their state with ours.
@@ -63,17 +61,5 @@ internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, Repli
             _timer = null;
             BatchCompleted(now, effects);
         }
-    }
-
-    private MonotonicTime NextEnd(MonotonicTime now)
-    {
-        if (_adaptive?.Length(now) is not { } forLoad)
-            return now + options.FlushWindow;
-        if (forLoad > options.FlushWindow)
-            return now + forLoad;
-
-        // Under low load, unused windows are saved up as in a token bucket, so that writes that merely happen to be close do not wait.
-        var earliestStart = now + (-SavedWindowsMax * options.FlushWindow);
-        return (_end > earliestStart ? _end : earliestStart) + options.FlushWindow;
     }
 }

@@ -9,15 +9,16 @@ public sealed record ReplicationOptions
     public PresenceSetOptions Set { get; init; } = new();
 
     /// <summary>
-    /// How long the shard batches its own operations during a burst before it sends them. Default 5 ms: far below what a person notices.
+    /// How long the shard batches its own operations during a burst before it sends them. With <see cref="DeltasPerSecondMax"/>, this
+    /// applies only while they exceed six times the shard's share of it. Default 5 ms: far below what a person notices.
     /// </summary>
     public TimeSpan FlushWindow { get; init; } = TimeSpan.FromMilliseconds(5);
 
     /// <summary>
-    /// How many deltas (messages with changes) per second all nodes together aim to stay within, by batching for longer than
-    /// <see cref="FlushWindow"/>; null for a fixed window. Each shard gets an equal share, but at least an eighth. Broadcast deltas get two
-    /// fifths of it, because nodes forward them. Default 5,000 (our choice): 100 busy nodes then batch for 400 ms at most, and up to four
-    /// nodes never for longer than 5 ms.
+    /// How many deltas (messages with changes) per second all nodes together aim to stay within, by batching; null for the fixed
+    /// <see cref="FlushWindow"/>. Each shard gets an equal share, but at least an eighth. Broadcast deltas get two fifths of it, because
+    /// nodes forward them. Default 5,000 (our choice): 100 writing nodes then batch for 400 ms at most, and up to four nodes never for
+    /// longer than 5 ms.
     /// </summary>
     public int? DeltasPerSecondMax { get; init; } = 5_000;
 

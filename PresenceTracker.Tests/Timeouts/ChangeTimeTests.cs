@@ -5,17 +5,19 @@ namespace PresenceTracker.Tests.Timeouts;
 /// <summary>"Joins, leaves and updates" in docs/reference/timeouts.md.</summary>
 public sealed class ChangeTimeTests : VirtualNodesTest
 {
-    [Fact]
-    public async Task A_change_is_pushed_to_every_node_at_once_and_a_burst_within_5_ms()
+    [Theory]
+    [InlineData("auto", 0)]
+    [InlineData("5ms", 5)]
+    public async Task A_change_is_pushed_to_every_node_at_once_and_a_burst_waits_only_for_a_fixed_window(string window, int waitMs)
     {
-        var nodes = await StartClusterAsync();
+        var nodes = await StartClusterAsync($"presence.flush-window = {window}");
         var times = new List<TimeSpan>();
 
         for (var change = 0; change < 20; change++)
             times.Add(await SpreadAsync(nodes, $"user {change}"));
 
         Assert.Equal(TimeSpan.Zero, times[0]);
-        Assert.Equal(TimeSpan.FromMilliseconds(5), times.Max());
+        Assert.Equal(TimeSpan.FromMilliseconds(waitMs), times.Max());
     }
 
     [Fact]

@@ -18,7 +18,7 @@ public sealed partial class PresenceSettings
     // Akka.Discovery defines no limit. We assume that no plugin uses longer names.
     private const int ServiceNameBytesMax = 255;
 
-    private static readonly TimeSpan AutoFlushWindowMin = FromMilliseconds(5);
+    private static readonly TimeSpan BulkFlushWindow = FromMilliseconds(5);
 
     private PresenceSettings(SettingsReader reader)
     {
@@ -160,10 +160,10 @@ public sealed partial class PresenceSettings
 
     /// <summary>
     /// How long a burst of presence changes is batched before it is sent to other nodes. 0 to 1 second. Default: <c>auto</c>, which batches
-    /// for 5 ms, rising to at most 400 ms while many nodes are busy. With <c>auto</c>, a busy node also collects the changes for each peer
-    /// for up to 40 ms, and this property always returns 5 ms.
+    /// only while the cluster makes thousands of changes per second, for at most 400 ms. With <c>auto</c>, a node with a backlog of work
+    /// also collects the changes for each peer for up to 40 ms, and this property returns 5 ms, the window during a bulk load.
     /// </summary>
-    public TimeSpan FlushWindow => FixedFlushWindow ?? AutoFlushWindowMin;
+    public TimeSpan FlushWindow => FixedFlushWindow ?? BulkFlushWindow;
 
     /// <summary>Null if the flush window adapts to the load.</summary>
     internal TimeSpan? FixedFlushWindow { get; }

@@ -12,9 +12,9 @@ public sealed class AdaptiveWindowTests
     private static readonly ReplicationOptions Options = new() { DeltasPerSecondMax = 500 };
 
     [Theory]
-    [InlineData(0, 0, 5)]
-    [InlineData(100, 1, 5)]
-    [InlineData(2, 500, 5)]
+    [InlineData(0, 0, 0)]
+    [InlineData(100, 1, 0)]
+    [InlineData(2, 500, 3)]
     [InlineData(20, 40, 30)]
     [InlineData(50, 8, 50)]
     [InlineData(100, 16, 175)]
@@ -36,7 +36,7 @@ public sealed class AdaptiveWindowTests
         core.Advance(AdaptiveWindow.Max);
         Assert.Equal(50, WindowMsOf(core));
         core.Advance(AdaptiveWindow.Max);
-        Assert.Equal(5, WindowMsOf(core));
+        Assert.Equal(0, WindowMsOf(core));
     }
 
     [Fact]
@@ -51,20 +51,16 @@ public sealed class AdaptiveWindowTests
         Assert.Equal(200, WindowMsOf(core));
     }
 
-    [Theory]
-    [InlineData(5, 1)]
-    [InlineData(10, 2)]
-    [InlineData(20, 4)]
-    [InlineData(1_000, 4)]
-    public void Each_idle_window_allows_one_more_immediate_flush_up_to_four(int quietMs, int sentAtOnce)
+    [Fact]
+    public void A_single_writer_waits_only_while_it_exceeds_six_times_the_budget()
     {
         var core = new CoreDriver(options: Options);
-        var (_, wait) = WriteUntilOneWaits(core);
-        core.Advance(wait);
 
-        core.Advance(TimeSpan.FromMilliseconds(quietMs));
+        Assert.Equal((1_201, TimeSpan.FromMilliseconds(5)), WriteUntilOneWaits(core, changesMax: 2_000));
 
-        Assert.Equal(sentAtOnce, WriteUntilOneWaits(core).SentAtOnce);
+        core.Advance(TimeSpan.FromMilliseconds(5));
+        core.Advance(2 * AdaptiveWindow.Max);
+        Assert.Equal(0, WindowMsOf(core));
     }
 
     [Fact]
@@ -94,7 +90,7 @@ public sealed class AdaptiveWindowTests
         var core = new CoreDriver(options: Options);
         PeersWrite(core, writers: 100, changesEach: 10, isPulled: true);
 
-        Assert.Equal(5, WindowMsOf(core));
+        Assert.Equal(0, WindowMsOf(core));
     }
 
     [Fact]
@@ -109,7 +105,7 @@ public sealed class AdaptiveWindowTests
             core.Feed(push with { Changes = push.Changes with { Entries = [] } });
         }
 
-        Assert.Equal(5, WindowMsOf(core));
+        Assert.Equal(3, WindowMsOf(core));
     }
 
     [Fact]
@@ -163,15 +159,16 @@ public sealed class AdaptiveWindowTests
         return Math.Round(wait.TotalMilliseconds);
     }
 
-    private static (int SentAtOnce, TimeSpan Wait) WriteUntilOneWaits(CoreDriver core)
+    /// <returns>A wait of zero if none of the changes waits.</returns>
+    private static (int SentAtOnce, TimeSpan Wait) WriteUntilOneWaits(CoreDriver core, int changesMax = 100)
     {
-        for (var sent = 0; sent < 100; sent++)
+        for (var sent = 0; sent < changesMax; sent++)
         {
             var effects = core.Track($"user {sent} at {core.Now}");
             if (!effects.Any(effect => effect is ReplicationEffect.TellGossip(GossipInput.LocalChange)))
                 return (sent, Assert.Single(effects.OfType<ReplicationEffect.ScheduleTimer>()).After);
         }
 
-        throw new InvalidOperationException("No change was batched.");
+        return (changesMax, TimeSpan.Zero);
     }
 }
