@@ -18,10 +18,12 @@ internal sealed class PerformancePage(DirectoryInfo folder, string commit)
 
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
 
+    private static readonly string Release = typeof(Tracker).Assembly.GetName().Version!.ToString(fieldCount: 3);
+
     private readonly DirectoryInfo _figures = folder.CreateSubdirectory(FiguresFolder);
 
     public void Store(Scenario scenario, IReadOnlyList<ScenarioLine> lines) =>
-        File.WriteAllText(FileOf(scenario), JsonSerializer.Serialize(new StoredResult(commit, lines), Indented) + "\n");
+        File.WriteAllText(FileOf(scenario), JsonSerializer.Serialize(new StoredResult(Release, commit, lines), Indented) + "\n");
 
     public void Write(IReadOnlyList<Scenario> scenarios)
     {
@@ -53,8 +55,9 @@ internal sealed class PerformancePage(DirectoryInfo folder, string commit)
 
     private string SectionOf(Scenario scenario, string plotFolder)
     {
-        var lines = JsonSerializer.Deserialize<StoredResult>(File.ReadAllText(FileOf(scenario)))!.Lines;
-        var page = new StringBuilder($"\n### {scenario.Title}\n\n`{scenario.Name}`: {scenario.Method}\n\n{scenario.TableOf(lines)}");
+        var (release, _, lines) = JsonSerializer.Deserialize<StoredResult>(File.ReadAllText(FileOf(scenario)))!;
+        var page = new StringBuilder($"\n### {scenario.Title}\n\n`{scenario.Name}`, measured on {release}: {scenario.Method}\n\n");
+        page.Append(scenario.TableOf(lines));
         foreach (var plot in PerformancePlots.Of(scenario.Name, lines))
         {
             File.WriteAllText(Path.Combine(_figures.FullName, $"{plot.Name}.svg"), SvgPlot.Write(plot));
@@ -74,5 +77,6 @@ internal sealed class PerformancePage(DirectoryInfo folder, string commit)
         return reader.ReadToEnd();
     }
 
-    private sealed record StoredResult(string Commit, IReadOnlyList<ScenarioLine> Lines);
+    /// <param name="Release">The version of the packages at that commit.</param>
+    private sealed record StoredResult(string Release, string Commit, IReadOnlyList<ScenarioLine> Lines);
 }

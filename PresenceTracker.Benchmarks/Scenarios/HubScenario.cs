@@ -4,12 +4,13 @@ using static PresenceTracker.Benchmarks.Hubs.AlternatingLoad;
 namespace PresenceTracker.Benchmarks.Scenarios;
 
 /// <summary>Compares the presence hub and the online list with what a team would build on SignalR and Redis.</summary>
-internal sealed class HubScenario(bool withPeers) : Scenario
+internal sealed class HubScenario(bool withPeers, bool isBrief) : Scenario
 {
-    private const int SaturatingRateMin = 3_000;
+    private const int SaturatingRateMin = 6_000;
 
     private static readonly HubWorkload Curve = new("curve", Users: 1_000, RoomSize: 20, ChangesPerSecond: 1_500);
     private static readonly int[] CurveRates = [100, 500, 1_500, 3_000, 6_000, 9_000];
+    private static readonly int[] BriefRates = [1_500, 3_000];
 
     // The logins grow the list to 2,000 users by the middle of the measurement.
     private static readonly HubWorkload OnlineList = new("online list", Users: 1_400, RoomSize: null, ChangesPerSecond: 50);
@@ -39,7 +40,7 @@ internal sealed class HubScenario(bool withPeers) : Scenario
             """;
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress) =>
-        [.. await MeasureRoomsAsync(progress), .. await MeasureOnlineListAsync(progress)];
+        [.. await MeasureRoomsAsync(progress), .. isBrief ? [] : await MeasureOnlineListAsync(progress)];
 
     private async Task<List<ScenarioLine>> MeasureRoomsAsync(Action<string> progress)
     {
@@ -52,7 +53,7 @@ internal sealed class HubScenario(bool withPeers) : Scenario
         await WarmUpAsync(systems, PgoWarmUpIntervals);
 
         List<ScenarioLine> lines = [];
-        foreach (var rate in CurveRates)
+        foreach (var rate in isBrief ? BriefRates : CurveRates)
         {
             var name = $"{rate:n0} updates/s";
             progress(name);

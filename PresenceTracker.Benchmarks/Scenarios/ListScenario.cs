@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using PresenceTracker.Protocol.Presences;
+using StackExchange.Redis;
 
 namespace PresenceTracker.Benchmarks.Scenarios;
 
@@ -16,8 +17,8 @@ internal sealed class ListScenario : Scenario
 
     public override string Method =>
         $"One caller lists a topic and reads every key, for {Duration.TotalSeconds} s. The baseline copies the topic, because a reader "
-        + $"must not see a partial change. Then two callers do the same on separate threads, while {WritesPerSecond:n0} presences per "
-        + "second are tracked and untracked in the topic.";
+        + "must not see a partial change. Redis runs on the same machine, and returns the topic's hash with `HGETALL`. Then two callers "
+        + $"do the same on separate threads, while {WritesPerSecond:n0} presences per second are tracked and untracked in the topic.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
@@ -38,7 +39,7 @@ internal sealed class ListScenario : Scenario
                     $"list of {size:n0}, 1 caller",
                     "/s",
                     ours.Rate,
-                    [new PeerValue("baseline", theirs.Rate)],
+                    [new PeerValue("baseline", theirs.Rate), .. await ReadFromRedisAsync(presences[..size])],
                     [],
                     new PlotPoint("Lists read per second", "presences in the topic", size)
                 )
@@ -72,6 +73,19 @@ internal sealed class ListScenario : Scenario
 
         return lines;
     }
+
+    /// <returns>Nothing if <c>redis-server</c> is not on the PATH.</returns>
+    private static async Task<PeerValue[]> ReadFromRedisAsync(PresenceKey[] presences)
+    {
+        await using var redis = await RedisStore.StartAsync();
+        if (redis is null)
+            return [];
+
+        await Callers.RunAsync(64, presences, redis.TrackAsync);
+        return [new PeerValue(redis.Name, (await ReadAsync(1, () => Enumerate(redis.List(presences[0].Topic)))).Rate)];
+    }
+
+    private static int Enumerate(HashEntry[] hash) => (int)hash.Sum(entry => entry.Name.Length());
 
     private static int Enumerate(TopicView view)
     {

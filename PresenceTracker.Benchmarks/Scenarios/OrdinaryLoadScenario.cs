@@ -16,6 +16,7 @@ internal sealed class OrdinaryLoadScenario(bool withPeers) : Scenario
 
     private static readonly TimeSpan LastValueWaitMax = TimeSpan.FromSeconds(10);
     private static readonly HttpClient Http = new();
+    private static readonly Pattern[] Patterns = Enum.GetValues<Pattern>();
 
     public override string Name => "ordinary";
 
@@ -25,9 +26,9 @@ internal sealed class OrdinaryLoadScenario(bool withPeers) : Scenario
         $"""
             {Servers} servers have one CPU and {Megabytes} MB each, without dynamic PGO. {UpdatingCrowd.Size} clients in rooms of
             {UpdatingCrowd.RoomSize} send {Rate} meta updates per second in total, either evenly or in {StepsPerSecond} bursts. After a
-            warm-up of {WarmUpSeconds} s, the two patterns alternate {Intervals} times for {IntervalSeconds} s each. The figures are
-            medians. CPU time is that of one server, and allocations are those of one server for each update in the cluster.
-            CPU time includes the spinning of idle pool threads, which both applications leave at .NET's default.
+            warm-up of {WarmUpSeconds} s, the two patterns and an idle period alternate {Intervals} times for {IntervalSeconds} s each.
+            The figures are medians. CPU time is that of one server, and allocations are those of one server for each update in the
+            cluster. CPU time includes the spinning of idle pool threads, which both applications leave at .NET's default.
             """;
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
@@ -35,24 +36,33 @@ internal sealed class OrdinaryLoadScenario(bool withPeers) : Scenario
         progress("the tracker");
         var ours = await MeasureTrackerAsync();
         var redis = withPeers ? await MeasureRedisAsync(progress) : null;
-        return [.. LinesOf("even", isBursty: false), .. LinesOf("bursts", isBursty: true)];
+        return [.. Patterns.SelectMany(LinesOf)];
 
-        IEnumerable<ScenarioLine> LinesOf(string pattern, bool isBursty)
+        IEnumerable<ScenarioLine> LinesOf(Pattern pattern)
         {
-            var cpu = Line("CPU time", " % of a core", cost => cost.ServerPercent).WithRatioTarget(1.8);
+            var cpu = Line("CPU time", " % of a core", cost => cost.ServerPercent);
+            if (pattern != Pattern.Idle)
+                cpu = cpu.WithRatioTarget(1.8);
             yield return redis is null
                 ? cpu
                 : cpu with
                 {
                     Peers = cpu.Peers.Add(new("Redis itself", Median(redis, cost => cost.StorePercent))),
                 };
-            yield return Line("allocated per update", " KB", cost => cost.Kilobytes);
+            if (pattern != Pattern.Idle)
+                yield return Line("allocated per update", " KB", cost => cost.Kilobytes);
 
             double Median(List<Cost> costs, Func<Cost, double> of) =>
-                costs.Where(cost => cost.IsBursty == isBursty).Select(of).Order().ElementAt(Intervals / 2);
+                costs.Where(cost => cost.Pattern == pattern).Select(of).Order().ElementAt(Intervals / 2);
 
             ScenarioLine Line(string what, string unit, Func<Cost, double> of) =>
-                new($"{pattern}, {what}", unit, Median(ours, of), redis is null ? [] : [new("SignalR with Redis", Median(redis, of))], []);
+                new(
+                    $"{pattern.ToString().ToLowerInvariant()}, {what}",
+                    unit,
+                    Median(ours, of),
+                    redis is null ? [] : [new("SignalR with Redis", Median(redis, of))],
+                    []
+                );
         }
     }
 
@@ -76,25 +86,28 @@ internal sealed class OrdinaryLoadScenario(bool withPeers) : Scenario
         using var crowd = new UpdatingCrowd(Senders.Metas);
         for (var number = 0; number < UpdatingCrowd.Size; number++)
             await crowd.JoinAsync(number, cluster.Servers[number % Servers]);
-        Update(crowd, WarmUpSeconds / 2, isBursty: true);
-        Update(crowd, WarmUpSeconds - (WarmUpSeconds / 2), isBursty: false);
+        Update(crowd, WarmUpSeconds / 2, Pattern.Bursts);
+        Update(crowd, WarmUpSeconds - (WarmUpSeconds / 2), Pattern.Even);
 
         List<Cost> costs = [];
-        while (costs.Count < 2 * Intervals)
-            costs.Add(await MeasureIntervalAsync(crowd, cluster, isBursty: costs.Count % 2 == 1));
+        while (costs.Count < Patterns.Length * Intervals)
+            costs.Add(await MeasureIntervalAsync(crowd, cluster, Patterns[costs.Count % Patterns.Length]));
 
         return SpinWait.SpinUntil(() => crowd.Stale == 0, LastValueWaitMax)
             ? costs
             : throw new InvalidOperationException($"{crowd.Stale} clients lack the last value of a member.");
     }
 
-    private static async Task<Cost> MeasureIntervalAsync(UpdatingCrowd crowd, HubCluster cluster, bool isBursty)
+    private static async Task<Cost> MeasureIntervalAsync(UpdatingCrowd crowd, HubCluster cluster, Pattern pattern)
     {
         var before = await ReadAsync();
-        Update(crowd, IntervalSeconds, isBursty);
+        if (pattern == Pattern.Idle)
+            await Task.Delay(TimeSpan.FromSeconds(IntervalSeconds));
+        else
+            Update(crowd, IntervalSeconds, pattern);
         var after = await ReadAsync();
         return new(
-            isBursty,
+            pattern,
             100 * (after.Server - before.Server) / IntervalSeconds,
             100 * (after.Store - before.Store) / IntervalSeconds,
             (after.Bytes - before.Bytes) / (Rate * IntervalSeconds) / 1_000
@@ -114,19 +127,26 @@ internal sealed class OrdinaryLoadScenario(bool withPeers) : Scenario
     }
 
     // Sleeps, because timers of the thread pool are too coarse for an even rate.
-    private static void Update(UpdatingCrowd crowd, int seconds, bool isBursty)
+    private static void Update(UpdatingCrowd crowd, int seconds, Pattern pattern)
     {
         var watch = Stopwatch.StartNew();
         for (var sent = 1; sent <= seconds * Rate; sent++)
         {
             crowd.UpdateNext();
             if (
-                (!isBursty || sent % (Rate / StepsPerSecond) == 0)
+                (pattern == Pattern.Even || sent % (Rate / StepsPerSecond) == 0)
                 && TimeSpan.FromSeconds((double)sent / Rate) - watch.Elapsed is { Ticks: > 0 } left
             )
                 Thread.Sleep(left);
         }
     }
 
-    private sealed record Cost(bool IsBursty, double ServerPercent, double StorePercent, double Kilobytes);
+    private enum Pattern
+    {
+        Even,
+        Bursts,
+        Idle,
+    }
+
+    private sealed record Cost(Pattern Pattern, double ServerPercent, double StorePercent, double Kilobytes);
 }

@@ -4,7 +4,7 @@ namespace PresenceTracker.Benchmarks.Scenarios;
 
 internal static class ScenarioCatalog
 {
-    public const string ComparedByDefault = "track,memory,sync,cursors,mass-login,start";
+    public const string ComparedByDefault = "track,memory,sync,hub,cursors,mass-login,start";
 
     private const int Kills = 30;
     private const int FewKills = 5;
@@ -59,7 +59,7 @@ internal static class ScenarioCatalog
             new FloodScenario(),
             new LostServerScenario(),
             new SubscriptionsScenario(),
-            new HubScenario(withPeers),
+            new HubScenario(withPeers, isBrief),
             new RoomsScenario(),
             new CursorsScenario(withPeers, isBrief),
             new OrdinaryLoadScenario(withPeers),

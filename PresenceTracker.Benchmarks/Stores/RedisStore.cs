@@ -71,6 +71,8 @@ internal sealed class RedisStore : IPresenceStore
         await deleted;
     }
 
+    public HashEntry[] List(string topic) => _database.HashGetAll(topic);
+
     public async ValueTask DisposeAsync()
     {
         await _connection.DisposeAsync();
