@@ -11,7 +11,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// w = n/b × (1 − b/c). Neither n nor c depends on the window, so there is no feedback that could oscillate.
 /// </remarks>
 /// <param name="deltasPerSecond">The budget b of this shard.</param>
-/// <param name="bulkWindow">The shortest window while this shard's own changes far exceed that budget, as during a bulk load.</param>
+/// <param name="bulkWindow">The shortest window while this shard's own changes exceed that budget, as during a bulk load.</param>
 internal sealed class AdaptiveWindow(double deltasPerSecond, TimeSpan bulkWindow)
 {
     /// <summary>
@@ -22,9 +22,6 @@ internal sealed class AdaptiveWindow(double deltasPerSecond, TimeSpan bulkWindow
 
     // An inner node of the broadcast tree forwards each delta to up to four neighbors. With this share, it sends twice the budget.
     private const double BroadcastShare = 0.4;
-
-    // In budgets. Below this rate, a wait saves a single writer less than a tenth of its CPU time. See decision 21.
-    private const int BulkRateMin = 6;
 
     private readonly SortedSet<ulong> _writers = [];
     private double _changes;
@@ -62,7 +59,7 @@ internal sealed class AdaptiveWindow(double deltasPerSecond, TimeSpan bulkWindow
     {
         var budget = deltasPerSecond * Max.TotalSeconds * (_isBroadcast ? BroadcastShare : 1);
         var window = _changes <= budget ? TimeSpan.Zero : Max * Math.Min(1, _writers.Count / budget * (1 - (budget / _changes)));
-        return window < bulkWindow && _ownChanges > BulkRateMin * deltasPerSecond * Max.TotalSeconds ? bulkWindow : window;
+        return window < bulkWindow && _ownChanges > deltasPerSecond * Max.TotalSeconds ? bulkWindow : window;
     }
 
     private void Advance(MonotonicTime now)

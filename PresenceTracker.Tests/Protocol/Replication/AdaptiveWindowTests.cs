@@ -52,11 +52,11 @@ public sealed class AdaptiveWindowTests
     }
 
     [Fact]
-    public void A_single_writer_waits_only_while_it_exceeds_six_times_the_budget()
+    public void A_single_writer_waits_only_while_it_exceeds_the_budget()
     {
         var core = new CoreDriver(options: Options);
 
-        Assert.Equal((1_201, TimeSpan.FromMilliseconds(5)), WriteUntilOneWaits(core, changesMax: 2_000));
+        Assert.Equal((201, TimeSpan.FromMilliseconds(5)), WriteUntilOneWaits(core, changesMax: 2_000));
 
         core.Advance(TimeSpan.FromMilliseconds(5));
         core.Advance(2 * AdaptiveWindow.Max);
