@@ -8,7 +8,7 @@ namespace PresenceTracker.Protocol.Broadcast;
 /// </summary>
 internal sealed class SequenceWindow
 {
-    /// <summary>Twice as many sequences as a node with eight shards can flush during a repair of half a second, as on a LAN.</summary>
+    /// <summary>As many sequences as the budget of broadcasts lets a node flush during a repair of half a second, as on a LAN.</summary>
     public const int Width = 1_024;
 
     private readonly BitArray _arrived = new(Width);

@@ -39,10 +39,11 @@ internal sealed class AdaptiveWindow(double deltasPerSecond, TimeSpan bulkWindow
         _changes += delta.To - delta.From;
     }
 
-    public void CountOwn(ulong changes, MonotonicTime now)
+    /// <summary>Counts the shard's own changes once for each peer. With three or more, they get the budget of broadcasts.</summary>
+    public void CountOwn(ulong changes, int peers, MonotonicTime now)
     {
         Advance(now);
-        _ownChanges += changes;
+        _ownChanges += changes * Math.Clamp(peers, 1, 1 / BroadcastShare);
     }
 
     /// <returns>Zero while the cluster makes fewer changes than the budget.</returns>

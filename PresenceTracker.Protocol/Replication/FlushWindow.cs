@@ -43,7 +43,7 @@ internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, Repli
         }
 
         var deltas = set.OwnOperationsAfter(set.FlushedTo!.Value);
-        _adaptive?.CountOwn(set.Context - set.FlushedTo.Value, now);
+        _adaptive?.CountOwn(set.Context - set.FlushedTo.Value, set.Replicas.LivePeerCount, now);
         (set.FlushedTo, _end) = (set.Context, now + (_adaptive?.Length(now) ?? options.FlushWindow));
         reports.Report(set.Self, effects);
 

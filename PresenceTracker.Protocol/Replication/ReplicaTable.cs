@@ -41,6 +41,8 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     /// <summary>The replicas of nodes that are up or suspect, sorted by id. Gossip compares only these.</summary>
     public IEnumerable<ReplicaId> LiveIds => _replicas.Keys.Where(replica => _liveNodes.Contains(replica.Node));
 
+    public int LivePeerCount => _liveNodes.Count - 1;
+
     public bool HasVisibilityChanges => _changingVisibility.Count > 0;
 
     public bool IsLive(ReplicaId id) => _liveNodes.Contains(id.Node) && _replicas.ContainsKey(id);

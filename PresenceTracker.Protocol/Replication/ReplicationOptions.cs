@@ -10,7 +10,8 @@ public sealed record ReplicationOptions
 
     /// <summary>
     /// How long the shard batches its own operations during a burst before it sends them. With <see cref="DeltasPerSecondMax"/>, this
-    /// applies only while they exceed the shard's share of it. Default 5 ms: far below what a person notices.
+    /// applies only while they exceed the shard's share of it, or two fifths of that with three or more peers. Default 5 ms: far below
+    /// what a person notices.
     /// </summary>
     public TimeSpan FlushWindow { get; init; } = TimeSpan.FromMilliseconds(5);
 

@@ -160,8 +160,9 @@ public sealed partial class PresenceSettings
 
     /// <summary>
     /// How long a burst of presence changes is batched before it is sent to other nodes. 0 to 1 second. Default: <c>auto</c>, which batches
-    /// only while the cluster makes thousands of changes per second, for at most 400 ms. With <c>auto</c>, a node with a backlog of work
-    /// also collects the changes for each peer for up to 40 ms, and this property returns 5 ms, the window during a bulk load.
+    /// only while the cluster makes thousands of changes per second, or hundreds in one topic, for at most 400 ms. With <c>auto</c>, a node
+    /// with a backlog of work also collects the changes for each peer for up to 40 ms, and this property returns 5 ms, the window during a
+    /// bulk load.
     /// </summary>
     public TimeSpan FlushWindow => FixedFlushWindow ?? BulkFlushWindow;
 

@@ -3,8 +3,8 @@ using static PresenceTracker.Tests.Protocol.Replication.CoreDriver;
 namespace PresenceTracker.Tests.Protocol.Replication;
 
 /// <summary>
-/// How long a shard batches its changes, depending on what the other nodes write. That time is the flush window, each batch is a delta, and
-/// the budget is the target number of deltas per second.
+/// How long a shard batches its changes, depending on what it and the other nodes write. That time is the flush window, each batch is a
+/// delta, and the budget is the target number of deltas per second.
 /// </summary>
 public sealed class AdaptiveWindowTests
 {
@@ -51,12 +51,18 @@ public sealed class AdaptiveWindowTests
         Assert.Equal(200, WindowMsOf(core));
     }
 
-    [Fact]
-    public void A_single_writer_waits_only_while_it_exceeds_the_budget()
+    [Theory]
+    [InlineData(1, 201)]
+    [InlineData(2, 101)]
+    [InlineData(3, 81)]
+    [InlineData(100, 81)]
+    public void A_single_writer_waits_only_while_it_exceeds_the_budget_for_its_peers(int peers, int sentAtOnce)
     {
         var core = new CoreDriver(options: Options);
+        for (var peer = 0; peer < peers; peer++)
+            AddPeer(core, peer);
 
-        Assert.Equal((201, TimeSpan.FromMilliseconds(5)), WriteUntilOneWaits(core, changesMax: 2_000));
+        Assert.Equal((sentAtOnce, TimeSpan.FromMilliseconds(5)), WriteUntilOneWaits(core, changesMax: 2_000));
 
         core.Advance(TimeSpan.FromMilliseconds(5));
         core.Advance(2 * AdaptiveWindow.Max);
@@ -64,7 +70,7 @@ public sealed class AdaptiveWindowTests
     }
 
     [Fact]
-    public void Only_the_first_change_is_flushed_immediately_in_a_busy_cluster_or_with_a_fixed_window()
+    public void Only_the_first_change_is_flushed_immediately_above_the_budget_or_with_a_fixed_window()
     {
         var busy = new CoreDriver(options: Options);
         PeersWrite(busy, writers: 50, changesEach: 8);
@@ -135,12 +141,15 @@ public sealed class AdaptiveWindowTests
         Assert.Equal(((ulong)sent, (ulong)sent + 1 + (2 * Leaves), (int)Leaves), (delta.From, delta.To, delta.Removals.Length));
     }
 
-    private static GossipEffect.DeliverChanges PushOfNewPeer(CoreDriver core, int number, int changes)
+    private static NodeId AddPeer(CoreDriver core, int number)
     {
         var node = new NodeId($"peer{number}:1", new Incarnation(1, 100 + (ulong)number));
         core.Feed(new MembershipEffect.NodeUp(new NodeRecord(node, 0, [])));
-        return PeerChanges(from: 0, (ulong)changes, new ReplicaId(node, 0, 0));
+        return node;
     }
+
+    private static GossipEffect.DeliverChanges PushOfNewPeer(CoreDriver core, int number, int changes) =>
+        PeerChanges(from: 0, (ulong)changes, new ReplicaId(AddPeer(core, number), 0, 0));
 
     private static void PeersWrite(CoreDriver core, int writers, int changesEach, bool isPulled = false)
     {
@@ -151,9 +160,10 @@ public sealed class AdaptiveWindowTests
         }
     }
 
+    // Writes too little to exceed the budget itself.
     private static double WindowMsOf(CoreDriver core)
     {
-        var (sentAtOnce, wait) = WriteUntilOneWaits(core);
+        var (sentAtOnce, wait) = WriteUntilOneWaits(core, changesMax: 10);
         Assert.NotEqual(0, sentAtOnce);
         core.Advance(wait);
         return Math.Round(wait.TotalMilliseconds);
