@@ -32,7 +32,7 @@ internal sealed class DepartureSimulation
         (_kind, _comeback) = (_prng.Pick(Enum.GetValues<DepartureKind>()), _prng.Pick(Enum.GetValues<Comeback>()));
         _crowd = DepartedUsers.Draw(_comeback, _prng);
         _checker = new DepartureChecker(_crowd, _comeback);
-        var options = SwarmOptions.Default(seed, nodes: _prng.Between(3, 5), shards: _prng.Pick<int>([1, 2, 8]));
+        var options = SwarmOptions.Default(seed, nodes: _prng.Between(3, 5), shards: _prng.Pick<int>([1, 2, 8])).WithDrawnFlushWindow();
         var set = options.Replication.Set with { VisibilityChangesPerBatch = _prng.Pick<int>([7, 1_000]) };
         options = options with
         {

@@ -94,7 +94,7 @@ internal static class FocusedDraws
 
     private static SwarmOptions SmallCluster(ulong seed, int nodes)
     {
-        var options = SwarmOptions.Default(seed, nodes, shards: 2);
+        var options = SwarmOptions.Default(seed, nodes, shards: 2).WithDrawnFlushWindow();
         return options with
         {
             HasTables = true,

@@ -24,7 +24,9 @@ internal sealed class LeaseHandoverSimulation
         _prng = new Prng(seed ^ Salt).Fork();
         _kind = _prng.Pick(Enum.GetValues<HandoverKind>());
         var hasSlowReceiver = _kind == HandoverKind.SlowWebhook;
-        var options = SwarmOptions.Default(seed, nodes: hasSlowReceiver ? 2 : _prng.Between(3, 5), shards: _prng.Between(1, 2));
+        var options = SwarmOptions
+            .Default(seed, nodes: hasSlowReceiver ? 2 : _prng.Between(3, 5), shards: _prng.Between(1, 2))
+            .WithDrawnFlushWindow();
         options = options with
         {
             HasTables = true,

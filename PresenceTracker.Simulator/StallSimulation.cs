@@ -27,7 +27,7 @@ internal sealed class StallSimulation
     {
         _prng = new Prng(seed ^ Salt).Fork();
         _kind = _prng.Pick(Enum.GetValues<StallKind>());
-        var options = SwarmOptions.Default(seed, nodes: _prng.Between(2, 7), shards: 1);
+        var options = SwarmOptions.Default(seed, nodes: _prng.Between(2, 7), shards: 1).WithDrawnFlushWindow();
         if (_prng.Chance(0.3))
             options = options with { Topology = options.Topology with { FullMeshLimit = 3 } };
         options = options with { Reporting = _prng.Chance(0.5) ? SimulatedReporter.OptionsOf(options) : null };

@@ -22,7 +22,7 @@ internal sealed class StartupSimulation
     {
         _prng = new Prng(seed ^ Salt).Fork();
         _fault = _prng.Pick(Enum.GetValues<StartupFault>());
-        var options = SwarmOptions.Default(seed, nodes: _prng.Between(2, 7), shards: 1);
+        var options = SwarmOptions.Default(seed, nodes: _prng.Between(2, 7), shards: 1).WithDrawnFlushWindow();
         options = options with
         {
             SeedNodes = 0,

@@ -17,12 +17,12 @@ internal sealed record SwarmOptions
     // Arbitrary numbers that derive independent random sequences from the seed.
     private const ulong OverlaySalt = 0x6f7665726c6179;
     private const ulong LimitsSalt = 0x6c696d697473;
+    private const ulong WindowSalt = 0x77696e646f77;
 
     private const double LimitsShare = 0.2;
     private const ulong InvisibleEvery = 3;
     private const ulong SlowLinksEvery = 4;
     private const ulong BacklogEvery = 5;
-    private const ulong FixedWindowEvery = 2;
 
     public required ulong Seed { get; init; }
 
@@ -144,6 +144,10 @@ internal sealed record SwarmOptions
             _ => 0,
         };
 
+    /// <summary>Gives half of the seeds a fixed flush window, because no change waits below the budget of deltas.</summary>
+    public SwarmOptions WithDrawnFlushWindow() =>
+        new Prng(Seed ^ WindowSalt).Chance(0.5) ? this with { Replication = Replication with { DeltasPerSecondMax = null } } : this;
+
     public static SwarmOptions Draw(ulong seed)
     {
         var prng = new Prng(seed).Fork();
@@ -202,8 +206,6 @@ internal sealed record SwarmOptions
             },
             Replication = new ReplicationOptions
             {
-                // These workloads stay far below the budget, so only a fixed window leaves changes waiting for a flush.
-                DeltasPerSecondMax = seed % FixedWindowEvery == 0 ? null : new ReplicationOptions().DeltasPerSecondMax,
                 PullPartsMax = prng.Between(2, 4),
                 Set = new PresenceSetOptions
                 {
@@ -217,7 +219,7 @@ internal sealed record SwarmOptions
 
         // As with the defaults, a node that is down is presumed dead well before it is removed.
         options = options with { Delivery = new() { PresumedDeadAfter = options.Membership.RemovedAfter / 3 } };
-        options = options with
+        options = options.WithDrawnFlushWindow() with
         {
             BacklogShare = BacklogShareOf(seed),
             Gossip = options.Gossip with { FrameBytesMax = options.Replication.Set.MessageBytesMax },

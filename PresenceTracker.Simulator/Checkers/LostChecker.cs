@@ -2,8 +2,9 @@ namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
 /// Checks that a presence leaves a list only for a valid reason: its owner ended it or is gone, another node took it over, its node was
-/// marked down, or its node is suspect and its user has arrived on another. An update must not appear as a leave. A restarted shard may
-/// temporarily drop presences of other nodes; the final convergence check verifies that they return.
+/// marked down, or its user has arrived on another node while its own is suspect, or before the catch-up after its return. An update
+/// must not appear as a leave. A restarted shard may temporarily drop presences of other nodes; the final convergence check verifies that
+/// they return.
 /// </summary>
 internal sealed class LostChecker : Checker
 {
@@ -13,12 +14,22 @@ internal sealed class LostChecker : Checker
 
     private readonly NodeVisibility _visibility = new();
 
+    // How far the other process had written when the shard learned of its return.
+    private readonly SortedDictionary<(ulong Process, int Shard, ulong Other), (ReplicaId Replica, ulong Context)> _atReturn = [];
+
     public override string Rule => "no presence is lost";
 
     public override void EpochBegan(SimulatedNode node, ReplicaId replica) => _visibility.EpochBegan(node, replica.Shard);
 
-    public override void ShardNotified(SimulatedNode node, int shard, MembershipEffect effect) =>
+    public override void ShardNotified(SimulatedNode node, int shard, MembershipEffect effect)
+    {
         _visibility.ShardNotified(node, shard, effect);
+        if (effect is not MembershipEffect.NodeReturned({ Node.Incarnation.ProcessId: var process }))
+            return;
+
+        if (node.Cluster.Running.FirstOrDefault(other => other.ProcessId == process)?.Shards.ElementAtOrDefault(shard)?.Core is { } core)
+            _atReturn[(node.ProcessId, shard, process)] = (core.Self, core.Set.Context);
+    }
 
     public override void Yielded(SimulatedNode node, PresenceId id)
     {
@@ -57,11 +68,16 @@ internal sealed class LostChecker : Checker
 
     private bool HasArrived(SimulatedNode node, int shard, PresenceEvent left, ChangeBatch batch) =>
         left is { Reason: LeaveReason.Replaced, Presence: { Term: 0, LeaveGrace.Ticks: > 0 } presence }
-        && _visibility.IsSuspect(node, shard, presence.Node)
+        && (_visibility.IsSuspect(node, shard, presence.Node) || IsCatchingUp(node, shard, presence.Node))
         && batch.AllDiffs.Any(diff =>
             diff.Topic == presence.Topic
             && diff.After.GetByKey(presence.Key).Concat(diff.Joins).Any(other => other.Key == presence.Key && other.Node != presence.Node)
         );
+
+    // Until then, the presences of a returned node are still held from when it was down, possibly far beyond their leave grace.
+    private bool IsCatchingUp(SimulatedNode node, int shard, NodeId other) =>
+        _atReturn.TryGetValue((node.ProcessId, shard, other.Incarnation.ProcessId), out var target)
+        && node.Shards[shard].Core.Set.PositionOf(target.Replica)?.Context < target.Context;
 
     private static bool IsOwn(SimulatedNode node, PresenceEvent change) =>
         node.Cluster.Truth.Find((change.Previous ?? change.Presence).Ref)?.Node == node;

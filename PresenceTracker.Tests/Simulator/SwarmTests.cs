@@ -27,6 +27,7 @@ public sealed class SwarmTests
     public void Messages_arrive_after_many_nodes_have_joined_and_left() => Run(from: 12105, seeds: 1);
 
     // In this seed, a shard restarts while a node is down. That node returns with a user who has a second tab on a suspect node.
+    // Also, a user arrives elsewhere while the presence of a returned node is still held.
     [Fact]
     public void Presence_of_a_returning_node_is_no_arrival_for_a_restarted_shard() => Run(from: 521, seeds: 1);
 
