@@ -28,7 +28,7 @@ internal static class ScenariosCommand
         var isLong = new Option<bool>("--long") { Description = "Run the full number of repetitions, such as 30 kills instead of 5." };
         var withoutPeers = new Option<bool>("--without-peers")
         {
-            Description = "Skip Redis and DistributedData in the track, hub, ordinary and small benchmarks, which makes them much shorter.",
+            Description = "Skip Redis and DistributedData in the track, list, hub, ordinary and small benchmarks, which shortens them.",
         };
         var write = new Option<DirectoryInfo?>("--write")
         {

@@ -11,10 +11,12 @@ internal sealed record ComparedFigure(string Benchmark, string What, string Unit
     public bool IsWorse =>
         Pairs.All(pair => Unit is "/s" or " %" ? Exceeds(pair.Reference, pair.Current) : Exceeds(pair.Current, pair.Reference));
 
-    // A smaller difference is noise, whatever the ratio. One garbage collection can decide a tail latency.
+    // A smaller difference is noise, whatever the ratio. One garbage collection can decide a tail latency, except in the
+    // rooms of hub, whose p99 covers many collections.
     private double Margin =>
         Unit.Trim() switch
         {
+            "ms" when Benchmark == "hub" && What.Contains("updates/s, p99", StringComparison.Ordinal) => 2,
             "ms" when What.Split(' ', ',').Any(word => word is "p99" or "longest" or "max") => 100,
             "ms" or "µs" or "KB" or "MB" or "%" or "% of a core" => 1,
             "s" => 0.2,

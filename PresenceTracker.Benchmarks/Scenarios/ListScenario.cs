@@ -5,7 +5,7 @@ using StackExchange.Redis;
 namespace PresenceTracker.Benchmarks.Scenarios;
 
 /// <summary>Measures how often per second a topic can be listed and enumerated, with and without concurrent writes.</summary>
-internal sealed class ListScenario : Scenario
+internal sealed class ListScenario(bool withPeers) : Scenario
 {
     private const int WritesPerSecond = 5_000;
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(3);
@@ -18,7 +18,7 @@ internal sealed class ListScenario : Scenario
     public override string Method =>
         $"One caller lists a topic and reads every key, for {Duration.TotalSeconds} s. The baseline copies the topic, because a reader "
         + "must not see a partial change. Redis runs on the same machine, and returns the topic's hash with `HGETALL`. Then two callers "
-        + $"do the same on separate threads, while {WritesPerSecond:n0} presences per second are tracked and untracked in the topic.";
+        + $"list the topic on separate threads, without Redis, while {WritesPerSecond:n0} presences per second are tracked and untracked.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
@@ -74,10 +74,10 @@ internal sealed class ListScenario : Scenario
         return lines;
     }
 
-    /// <returns>Nothing if <c>redis-server</c> is not on the PATH.</returns>
-    private static async Task<PeerValue[]> ReadFromRedisAsync(PresenceKey[] presences)
+    /// <returns>Nothing without peers, or if <c>redis-server</c> is not on the PATH.</returns>
+    private async Task<PeerValue[]> ReadFromRedisAsync(PresenceKey[] presences)
     {
-        await using var redis = await RedisStore.StartAsync();
+        await using var redis = withPeers ? await RedisStore.StartAsync() : null;
         if (redis is null)
             return [];
 

@@ -15,6 +15,9 @@ internal sealed class OrdinaryLoadScenario(bool withPeers) : Scenario
     private const int StepsPerSecond = 10;
 
     private static readonly TimeSpan LastValueWaitMax = TimeSpan.FromSeconds(10);
+
+    // Gossip stays at its higher rate for two seconds after the last change.
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(3);
     private static readonly HttpClient Http = new();
     private static readonly Pattern[] Patterns = Enum.GetValues<Pattern>();
 
@@ -100,6 +103,8 @@ internal sealed class OrdinaryLoadScenario(bool withPeers) : Scenario
 
     private static async Task<Cost> MeasureIntervalAsync(UpdatingCrowd crowd, HubCluster cluster, Pattern pattern)
     {
+        if (pattern == Pattern.Idle)
+            await Task.Delay(SettleTime);
         var before = await ReadAsync();
         if (pattern == Pattern.Idle)
             await Task.Delay(TimeSpan.FromSeconds(IntervalSeconds));

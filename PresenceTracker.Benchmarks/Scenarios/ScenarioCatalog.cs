@@ -41,7 +41,7 @@ internal static class ScenarioCatalog
     public static ImmutableArray<Scenario> All(bool isLong, bool isBrief, bool withPeers, int presences, Scenario[] configured) =>
         [
             new TrackScenario(withPeers, isBrief),
-            new ListScenario(),
+            new ListScenario(withPeers),
             new LookUpScenario(),
             new LeaseEndScenario(),
             new MemoryScenario(),

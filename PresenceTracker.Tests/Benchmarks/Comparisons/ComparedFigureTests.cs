@@ -25,6 +25,8 @@ public sealed class ComparedFigureTests
     [InlineData("latency, p99", 80, 20, false)]
     [InlineData("longest latency", 80, 20, false)]
     [InlineData("latency, p99", 200, 20, true)]
+    [InlineData("1,500 updates/s, p99 latency", 6, 3, true)]
+    [InlineData("1,500 updates/s, p99 latency", 4.5, 3, false)]
     public void A_latency_fails_only_if_the_difference_exceeds_its_margin(string what, double current, double reference, bool fails) =>
         Assert.Equal(fails, Repeated(what, " ms", current, reference).IsWorse);
 
@@ -47,7 +49,7 @@ public sealed class ComparedFigureTests
     public void An_unknown_unit_is_an_error() => Assert.Throws<InvalidOperationException>(() => Repeated("size", " GB", 1, 1).IsWorse);
 
     [Fact]
-    public void Every_stored_result_names_its_commit_and_passes_against_itself()
+    public void Every_stored_result_names_its_release_and_commit_and_passes_against_itself()
     {
         var files = Directory.GetFiles(Path.Combine(Repository.Root, "docs", "internals", "performance"), "*.json");
 
@@ -55,6 +57,7 @@ public sealed class ComparedFigureTests
         Assert.All(files, file =>
         {
             var stored = JsonNode.Parse(File.ReadAllText(file))!;
+            Assert.Matches(@"^\d+\.\d+\.\d+$", (string)stored["Release"]!);
             Assert.Matches("^[0-9a-f]{40}(-dirty)?$", (string)stored["Commit"]!);
             foreach (var line in stored["Lines"]!.AsArray())
                 Assert.False(Repeated((string)line!["What"]!, (string)line["Unit"]!, (double)line["Ours"]!, (double)line["Ours"]!).IsWorse);
