@@ -124,7 +124,8 @@ public sealed class PresenceHubClient : IAsyncDisposable
 
     /// <summary>
     /// Connects, and completes when the connection is open. Unlike <see cref="Start"/>, it throws if the first attempt fails, and does not
-    /// retry it. You can then start the client again. Only HTTP 503, from a node that is busy or draining, is retried for 15 seconds.
+    /// retry it. You can then start the client again. Only HTTP 503, from a node that has too many new connections, is short of
+    /// memory or is draining, is retried for 15 seconds.
     /// </summary>
     /// <param name="cancellationToken">Cancels the attempt.</param>
     /// <exception cref="InvalidOperationException">The client has already been started.</exception>

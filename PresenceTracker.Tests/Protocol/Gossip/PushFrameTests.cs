@@ -9,12 +9,12 @@ public sealed class PushFrameTests
     private readonly CoreDriver _core = Synced(options: null, B, C);
 
     [Fact]
-    public void A_busy_node_sends_its_first_change_at_once_and_later_ones_every_40_ms()
+    public void A_node_with_a_backlog_sends_its_first_change_at_once_and_later_ones_every_40_ms()
     {
-        Assert.Single(ChangeWhileBusy(shard: 0, to: 1).Sent<GossipMessage.Push>(B));
-        Assert.Empty(ChangeWhileBusy(shard: 0, to: 2));
-        Assert.Empty(ChangeWhileBusy(shard: 1, to: 1));
-        Assert.Empty(ChangeWhileBusy(shard: 0, to: 3));
+        Assert.Single(ChangeDuringBacklog(shard: 0, to: 1).Sent<GossipMessage.Push>(B));
+        Assert.Empty(ChangeDuringBacklog(shard: 0, to: 2));
+        Assert.Empty(ChangeDuringBacklog(shard: 1, to: 1));
+        Assert.Empty(ChangeDuringBacklog(shard: 0, to: 3));
         Assert.Empty(_core.Advance(TimeSpan.FromMilliseconds(39)).Sent<GossipMessage.PushFrame>());
 
         var effects = _core.Advance(TimeSpan.FromMilliseconds(1));
@@ -22,16 +22,16 @@ public sealed class PushFrameTests
         (ulong Number, int Shard, ulong From, ulong To)[] expected = [(2, 0, 1, 3), (3, 1, 0, 1)];
         Assert.Equal(expected, Assert.Single(effects.Sent<GossipMessage.PushFrame>(B)).Pushes.Select(Describe));
         Assert.Equal(expected, Assert.Single(effects.Sent<GossipMessage.PushFrame>(C)).Pushes.Select(Describe));
-        Assert.Empty(ChangeWhileBusy(shard: 0, to: 4));
+        Assert.Empty(ChangeDuringBacklog(shard: 0, to: 4));
     }
 
     [Fact]
-    public void The_frame_is_sent_as_soon_as_the_node_is_no_longer_busy()
+    public void The_frame_is_sent_as_soon_as_the_backlog_ends()
     {
         CollectTwoShards();
         Assert.Equal([B, C], _core.Feed(new GossipInput.BacklogHandled()).Receivers<GossipMessage.PushFrame>());
 
-        ChangeWhileBusy(shard: 3, to: 1);
+        ChangeDuringBacklog(shard: 3, to: 1);
         Assert.Equal([B, C], _core.Push(Delta(Replica(Self, shard: 4), from: 0, to: 1)).Receivers<GossipMessage.PushFrame>());
     }
 
@@ -41,8 +41,8 @@ public sealed class PushFrameTests
         CollectTwoShards();
         _core.Pause(TimeSpan.FromMilliseconds(40));
 
-        Assert.Equal([B, C], ChangeWhileBusy(shard: 3, to: 1).Receivers<GossipMessage.PushFrame>());
-        Assert.Empty(ChangeWhileBusy(shard: 4, to: 1));
+        Assert.Equal([B, C], ChangeDuringBacklog(shard: 3, to: 1).Receivers<GossipMessage.PushFrame>());
+        Assert.Empty(ChangeDuringBacklog(shard: 4, to: 1));
     }
 
     [Fact]
@@ -51,13 +51,13 @@ public sealed class PushFrameTests
         CollectTwoShards();
 
         Assert.Equal([B, C], _core.Feed(new GossipInput.Departing()).Receivers<GossipMessage.PushFrame>());
-        Assert.Single(ChangeWhileBusy(shard: 3, to: 1).Sent<GossipMessage.Push>(B));
+        Assert.Single(ChangeDuringBacklog(shard: 3, to: 1).Sent<GossipMessage.Push>(B));
     }
 
     [Fact]
     public void A_frame_never_exceeds_the_size_of_one_message()
     {
-        var effects = Enumerable.Range(0, 8).SelectMany(shard => ChangeWhileBusy(shard, to: 1, bytes: 25_000)).ToList();
+        var effects = Enumerable.Range(0, 8).SelectMany(shard => ChangeDuringBacklog(shard, to: 1, bytes: 25_000)).ToList();
 
         Assert.Equal([2, 2, 2], effects.Sent<GossipMessage.PushFrame>(B).Select(frame => frame.Pushes.Length));
     }
@@ -118,9 +118,9 @@ public sealed class PushFrameTests
     private void CollectTwoShards()
     {
         for (var shard = 0; shard < 3; shard++)
-            ChangeWhileBusy(shard, to: 1);
+            ChangeDuringBacklog(shard, to: 1);
     }
 
-    private List<GossipEffect> ChangeWhileBusy(int shard, ulong to, int bytes = 0) =>
+    private List<GossipEffect> ChangeDuringBacklog(int shard, ulong to, int bytes = 0) =>
         _core.Feed(new GossipInput.LocalChange([Delta(Replica(Self, shard), to - 1, to, bytes: bytes)]) { HasBacklog = true });
 }
