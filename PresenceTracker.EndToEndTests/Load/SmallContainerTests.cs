@@ -7,9 +7,9 @@ namespace PresenceTracker.EndToEndTests.Load;
 /// <summary>A Host with default options and a quarter of a CPU, whose clients send more updates than it can publish.</summary>
 public sealed class SmallContainerTests(ITestOutputHelper output)
 {
-    // That is 3,000 updates per second. A quarter of a fast CPU keeps up with 1,000.
+    // That is 6,000 updates per second. A quarter of a fast CPU publishes about 1,800.
     private const int Clients = 900;
-    private const int Rounds = 100;
+    private const int Rounds = 200;
 
     // The CPU limit needs Linux, which this program indicates.
     [ProgramFact("taskset", "util-linux")]
@@ -30,7 +30,7 @@ public sealed class SmallContainerTests(ITestOutputHelper output)
             reading = Task.WhenAll(clients.Select(client => client.ReadUntilAsync("the end of the test")));
             CpuQuota.Apply(host.ProcessId, cpus: 0.25);
 
-            using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(300));
+            using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(150));
             for (var round = 1; round <= Rounds && await pace.WaitForNextTickAsync(); round++)
                 await Task.WhenAll(clients.Select((client, number) => client.CallAsync("Update", RoomOf(number), new { round })));
 
