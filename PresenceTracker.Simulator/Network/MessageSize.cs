@@ -14,6 +14,7 @@ internal static class MessageSize
     private const int FieldBytes = 4;
     private const int FlagBytes = 2;
     private const int HashBytes = 8;
+    private const int ClockBytes = 9;
     private const int BucketBytes = 3;
     private const int SmallMessageBytes = 100;
 
@@ -79,6 +80,7 @@ internal static class MessageSize
     /// <param name="sender">The sender's address.</param>
     public static int Of(string sender, MembershipMessage message) =>
         TextBytes(sender)
+        + (message.Clock == default ? 0 : ClockBytes)
         + message switch
         {
             MembershipMessage.Hello hello => RecordBytes(hello.Self)
