@@ -139,7 +139,7 @@ internal sealed class LeaseOrderSimulation
         {
             var listed = node.ShardOf(backend.Id.Topic).View.GetAllById(backend.Id);
             var shown = listed.Select(presence => new ShownLease(presence.Meta.ToString(), presence.IsInvisible)).ToList();
-            if (LeaseOrderRule.FindViolation(backend.Calls, shown, ClockError) is { } violation)
+            if (LeaseOrderRule.FindViolation(backend.History(ClockError), shown, ClockError) is { } violation)
                 throw new CheckFailedException(nameof(LeaseOrderRule), "the later call wins", $"{backend.Id.Key} on {node}: {violation}");
         }
     }

@@ -14,7 +14,6 @@ internal sealed class OrderedBackend(SimulatedCluster cluster, PresenceId id, Fu
     private readonly List<RecordedCall> _allowedAfterEnd = [];
     private int _lastMeta;
     private int _copies;
-    private bool _hasEnded;
     private bool _wasHidden;
 
     private enum CallKind
@@ -30,10 +29,13 @@ internal sealed class OrderedBackend(SimulatedCluster cluster, PresenceId id, Fu
 
     public PresenceId Id => id;
 
-    public List<RecordedCall> Calls => _hasEnded ? [.. _calls, .. _allowedAfterEnd] : _calls;
-
     /// <summary>How many calls have begun or are about to, and have not returned.</summary>
     public int Pending { get; private set; }
+
+    /// <summary>Returns the calls, and what each may leave behind if an end is ordered before it.</summary>
+    /// <param name="clockError">An end that begins at most this long after a call has returned can be ordered before it.</param>
+    public List<RecordedCall> History(TimeSpan clockError) =>
+        [.. _calls, .. _allowedAfterEnd.Where(allowed => _calls.Exists(end => end.IsEnd && end.Began <= allowed.Returned + clockError))];
 
     /// <summary>Makes the calls. Most follow the previous one as soon as that has returned, and some do not wait for it.</summary>
     public void Start(int count)
@@ -55,7 +57,7 @@ internal sealed class OrderedBackend(SimulatedCluster cluster, PresenceId id, Fu
             IsInvisible = kind is CallKind.Put or CallKind.Renew or CallKind.SetVisibility ? isInvisible : null,
             IsEnd = kind is CallKind.End or CallKind.Remove,
         };
-        (_hasEnded, _wasHidden) = (_hasEnded || call.IsEnd, _wasHidden || call.IsInvisible == true);
+        _wasHidden |= call.IsInvisible == true;
         cluster.Trace.Write(node, $"{id.Key} calls {call.Description}");
 
         var track = new WriteOperation.Track(id, node.NextRef(), meta, TimeSpan.Zero, OrUpdate: kind != CallKind.Renew, duration);
@@ -103,11 +105,11 @@ internal sealed class OrderedBackend(SimulatedCluster cluster, PresenceId id, Fu
         var isNew = status == TrackStatus.Tracked;
 
         // If two nodes have tracked the lease, a renewal can reach one copy before the end does, and keeps it.
-        var mayKeepEndedCopy = _hasEnded && _copies > 1 && status != TrackStatus.NotTracked;
+        var mayKeepEndedCopy = _copies > 1 && status != TrackStatus.NotTracked;
         if (mayKeepEndedCopy && (kind == CallKind.SetVisibility || (kind == CallKind.Renew && !isNew)))
-            _calls.AddRange([.. _calls.Select(earlier => allowed with { Meta = earlier.Meta })]);
+            _allowedAfterEnd.AddRange(_calls.Select(earlier => allowed with { Meta = earlier.Meta }));
         if (mayKeepEndedCopy && kind == CallKind.PutWithoutVisibility && !isNew)
-            _calls.AddRange([.. _calls.Select(earlier => allowed with { IsInvisible = earlier.IsInvisible })]);
+            _allowedAfterEnd.AddRange(_calls.Select(earlier => allowed with { IsInvisible = earlier.IsInvisible }));
 
         // A new lease is visible, or inherits the invisibility of the ended one.
         if (kind == CallKind.PutWithoutVisibility && isNew)

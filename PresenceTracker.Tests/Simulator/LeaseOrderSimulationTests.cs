@@ -13,6 +13,9 @@ public sealed class LeaseOrderSimulationTests
         Assert.All(seeds, AssertPasses);
     }
 
+    [Fact]
+    public void An_end_that_follows_a_write_within_the_clock_error_can_be_ordered_before_it() => AssertPasses(seed: 982);
+
     private static void AssertPasses(ulong seed)
     {
         var report = LeaseOrderSimulation.Run(seed);
