@@ -51,4 +51,35 @@ public sealed record ChangeBatch(ulong Version, ImmutableArray<TopicDiff> Diffs)
     public ImmutableArray<TopicDiff> AllDiffs => InvisibleDiffs.IsEmpty ? Diffs : Diffs.AddRange(InvisibleDiffs);
 
     public bool IsEmpty => Diffs.IsEmpty && InvisibleDiffs.IsEmpty && UnseenLeaves.IsEmpty;
+
+    /// <summary>Returns the leaves that count for last-seen times; null if there are none.</summary>
+    internal List<PresenceEvent>? LeavesForLastSeen()
+    {
+        List<PresenceEvent>? leaves = UnseenLeaves.IsEmpty ? null : [.. UnseenLeaves];
+        foreach (var diff in Diffs)
+        {
+            foreach (var change in diff.Events)
+            {
+                if (change.Kind == PresenceEventKind.Left && !IsUnobservedMove(change, diff.After))
+                    (leaves ??= []).Add(change);
+            }
+        }
+
+        return leaves;
+    }
+
+    // This node has missed why a lease's presence ended, but lists a newer one. So the lease has moved, which is no sign of life.
+    private static bool IsUnobservedMove(PresenceEvent leave, TopicView after)
+    {
+        if (leave is not { Reason: LeaveReason.Unobserved, Presence: { Term: > 0 } older })
+            return false;
+
+        foreach (var copy in after.GetByKey(older.Key).OwnedBy(older.OwnerUtf8))
+        {
+            if (copy.IsNewerThan(older))
+                return true;
+        }
+
+        return false;
+    }
 }

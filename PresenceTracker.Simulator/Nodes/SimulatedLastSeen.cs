@@ -42,9 +42,7 @@ internal sealed class SimulatedLastSeen(SimulatedNode node, LastSeenBacklog? bac
     /// <summary>Records the leaves in a batch, as a shard's view does in production.</summary>
     public void Record(ChangeBatch batch)
     {
-        var leaves = batch.Diffs.SelectMany(diff => diff.Events).Where(change => change.Kind == PresenceEventKind.Left).ToList();
-        leaves.AddRange(batch.UnseenLeaves);
-        if (Node.Options.HasTables && leaves.Count > 0 && _part.Record(leaves, batch.TimedOut))
+        if (Node.Options.HasTables && batch.LeavesForLastSeen() is { } leaves && _part.Record(leaves, batch.TimedOut))
             Tell(Name, new LeavesRecorded());
         foreach (var diff in batch.Diffs)
             _part.RecordOnline(diff);

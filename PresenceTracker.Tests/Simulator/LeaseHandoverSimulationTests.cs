@@ -18,6 +18,9 @@ public sealed class LeaseHandoverSimulationTests
     [Fact]
     public void A_hidden_lease_does_not_come_back_when_its_first_receiver_stops_too() => AssertPasses(seed: 930);
 
+    [Fact]
+    public void A_move_that_a_node_learns_from_a_restarted_shard_does_not_change_the_last_seen_time() => AssertPasses(seed: 1371);
+
     [Theory]
     [InlineData(1272)]
     [InlineData(1977)]

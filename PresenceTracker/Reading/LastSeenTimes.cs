@@ -74,8 +74,9 @@ internal sealed class LastSeenTimes
     }
 
     /// <summary>Records a shard's changes. A store also gets the joins, to date this node's users if the node crashes.</summary>
-    public void Record(ChangeBatch batch, List<PresenceEvent>? leaves)
+    public void Record(ChangeBatch batch)
     {
+        var leaves = batch.LeavesForLastSeen();
         if (leaves is null && _backlog is null)
             return;
 

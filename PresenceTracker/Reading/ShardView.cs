@@ -134,14 +134,11 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     {
         List<(string Key, bool IsPresent)> changed = [];
         List<Presence> gone = [];
-        List<PresenceEvent>? leaves = batch.UnseenLeaves.IsEmpty ? null : [.. batch.UnseenLeaves];
         foreach (var diff in batch.Diffs)
         {
             foreach (var change in diff.Events)
             {
                 var isLeave = change.Kind == PresenceEventKind.Left;
-                if (isLeave)
-                    (leaves ??= []).Add(change);
 
                 // After a diff with a single join or update, the presence is known to be listed without a lookup.
                 var listed = diff.Events.Length == 1 && !isLeave ? change.Presence : FirstOf(change.Presence.Key, diff.After);
@@ -160,7 +157,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         }
 
         // Record the times before removing the keys, so that no reader finds a key offline without a last-seen time.
-        lastSeen?.Record(batch, leaves);
+        lastSeen?.Record(batch);
         foreach (var presence in gone)
         {
             if (Keys.Remove(presence))
