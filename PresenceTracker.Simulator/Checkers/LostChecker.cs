@@ -17,6 +17,9 @@ internal sealed class LostChecker : Checker
     // How far the other process had written when the shard learned of its return.
     private readonly SortedDictionary<(ulong Process, int Shard, ulong Other), (ReplicaId Replica, ulong Context)> _atReturn = [];
 
+    // A process that was removed after a failure returns with NodeUp, instead of NodeReturned.
+    private readonly SortedSet<(ulong Process, int Shard, ulong Other)> _removed = [];
+
     public override string Rule => "no presence is lost";
 
     public override void EpochBegan(SimulatedNode node, ReplicaId replica) => _visibility.EpochBegan(node, replica.Shard);
@@ -24,7 +27,11 @@ internal sealed class LostChecker : Checker
     public override void ShardNotified(SimulatedNode node, int shard, MembershipEffect effect)
     {
         _visibility.ShardNotified(node, shard, effect);
-        if (effect is not MembershipEffect.NodeReturned({ Node.Incarnation.ProcessId: var process }))
+        if (effect is MembershipEffect.NodeRemoved(var removed, LeaveReason.NodeDown))
+            _removed.Add((node.ProcessId, shard, removed.Incarnation.ProcessId));
+        if (effect is not MembershipEffect.NodeLive({ Node.Incarnation.ProcessId: var process }))
+            return;
+        if (!_removed.Remove((node.ProcessId, shard, process)) && effect is not MembershipEffect.NodeReturned)
             return;
 
         if (node.Cluster.Running.FirstOrDefault(other => other.ProcessId == process)?.Shards.ElementAtOrDefault(shard)?.Core is { } core)
