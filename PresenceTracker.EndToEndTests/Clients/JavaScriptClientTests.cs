@@ -126,18 +126,11 @@ public sealed class JavaScriptClientTests
     [Trait(Suite.Name, Suite.Gate)]
     public async Task The_committed_copy_in_wwwroot_matches_the_current_build()
     {
-        const string Frozen = "PresenceTracker.SignalR/FrozenClient0.5";
         await JavaScriptClient.BuiltAsync();
         using var fresh = new TestFolder();
-        using var released = new TestFolder();
-        await Releases.ExtractClientsAsync(released.FullName);
-        var scripts = Directory.CreateDirectory(Path.Combine(fresh.FullName, Frozen, "presence-tracker-client"));
-        var modules = Directory.GetFiles(Path.Combine(released.FullName, Releases.Fifth), "*.js");
-        foreach (var module in modules.Where(file => Path.GetFileName(file) is not ("index.js" or "react.js")))
-            File.Copy(module, Path.Combine(scripts.FullName, Path.GetFileName(module)));
         await ConsoleProcess.ExecuteAsync("node", Path.Combine(JavaScriptClient.Folder, "bundle.js"), fresh.FullName);
 
-        foreach (var folder in (string[])["PresenceTracker.SignalR/wwwroot", Frozen, "clients/js-types"])
+        foreach (var folder in (string[])["PresenceTracker.SignalR/wwwroot", "clients/js-types"])
         {
             Assert.Equal(ScriptsIn(Path.Combine(fresh.FullName, folder)), ScriptsIn(Path.Combine(Repository.Root, folder)));
         }

@@ -12,9 +12,9 @@ public sealed class JavaScriptRecoveryTests(ITestOutputHelper output)
     public Task The_client_converges_after_random_calls_and_faults() => RunOnCurrentHostAsync("model");
 
     [Fact]
-    public async Task The_client_converges_on_a_server_of_an_older_release()
+    public async Task The_client_converges_on_a_server_of_the_previous_release()
     {
-        using var release = HostFolder.OfRelease(Releases.BeforePrevious);
+        using var release = HostFolder.OfRelease(Releases.Previous);
         var options = new HostProcessOptions(HostArguments) { Program = release.Program };
         await using var host = await HostProcess.StartAsync(options);
 

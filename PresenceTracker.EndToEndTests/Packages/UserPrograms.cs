@@ -1,4 +1,3 @@
-using System.Formats.Tar;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Microsoft.EntityFrameworkCore.Infrastructure;
@@ -19,12 +18,13 @@ internal sealed partial class UserPrograms
 
     private UserPrograms(string folder, Func<string, string> referenceTo) => (_folder, _referenceTo) = (folder, referenceTo);
 
-    /// <summary>Builds the programs from the packages. The samples of releases are built too, in <c>VERSION/samples/NAME</c>.</summary>
+    /// <summary>Builds the programs from the packages.</summary>
     public static async Task<UserPrograms> FromPackagesAsync(string folder, string packages)
     {
         var programs = await WithPackagesAsync(folder, packages);
         programs.CreateComponents();
-        await programs.BuildAsync([.. programs.Create(), Components, .. Releases.WithSamples.SelectMany(programs.UnpackSamples)]);
+        programs.AddNamesakes("Chat");
+        await programs.BuildAsync([.. programs.Create(), Components]);
         return programs;
     }
 
@@ -196,16 +196,6 @@ internal sealed partial class UserPrograms
         return AddAsync(Name, program, ["PresenceTracker.SignalR"], ("Microsoft.EntityFrameworkCore.Sqlite", ProductInfo.GetVersion()));
     }
 
-    /// <summary>Builds the applications in <c>Data/Applications</c>. Each is named after the release that it was written for.</summary>
-    public Task AddReleasedApplicationsAsync()
-    {
-        var applications = new DirectoryInfo(Path.Combine(Repository.Root, "PresenceTracker.Tests", "Data", "Applications"));
-        CopySources(applications, _folder);
-        var versions = applications.GetDirectories().Select(folder => folder.Name).ToList();
-        versions.ForEach(version => WriteProject(version, "web", _referenceTo("PresenceTracker.SignalR")));
-        return BuildAsync(versions);
-    }
-
     private static void CopySources(DirectoryInfo source, string target)
     {
         Directory.CreateDirectory(target);
@@ -299,19 +289,10 @@ internal sealed partial class UserPrograms
             """
         );
 
-    /// <summary>Unpacks a release's samples, and replaces their project references with package references.</summary>
-    /// <returns>The folders of the projects.</returns>
-    private IEnumerable<string> UnpackSamples(string version)
-    {
-        var folder = Directory.CreateDirectory(Path.Combine(_folder, version)).FullName;
-        using (var unpacked = Releases.OpenSamples(version))
-        {
-            TarFile.ExtractToDirectory(unpacked, folder, overwriteFiles: false);
-        }
-
-        // An existing application may have types with the same names as ours. They must not become ambiguous.
-        File.WriteAllText(
-            Path.Combine(folder, "samples", "ChatServer", "Namesakes.cs"),
+    /// <summary>An application may have types with the same names as ours. Our packages must not make them ambiguous.</summary>
+    private void AddNamesakes(string program) =>
+        Write(
+            Path.Combine(program, "Namesakes.cs"),
             """
             using Mine.Models;
 
@@ -335,23 +316,10 @@ internal sealed partial class UserPrograms
             """
         );
 
-        // The archive has TeamChat's server without its page.
-        Write(Path.Combine(version, "samples", "TeamChat", "Directory.Build.targets"), """<Project><Target Name="CopyPage" /></Project>""");
-        foreach (var project in Directory.GetFiles(folder, "*.csproj", SearchOption.AllDirectories))
-        {
-            UsePackageReferences(project);
-            yield return Path.GetRelativePath(_folder, Path.GetDirectoryName(project)!);
-        }
-    }
-
     private Task BuildAsync(IEnumerable<string> programs)
     {
         var solution = Path.Combine(_folder, "Programs.slnx");
-
-        // Samples of different releases share names, which a solution allows only in different folders.
-        var projects = programs.Select(
-            (program, index) => $"""<Folder Name="/{index}/"><Project Path="{program}/{Path.GetFileName(program)}.csproj" /></Folder>"""
-        );
+        var projects = programs.Select(program => $"""<Project Path="{program}/{Path.GetFileName(program)}.csproj" />""");
         File.WriteAllText(solution, $"<Solution>{string.Concat(projects)}</Solution>");
 
         // NuGet's audit is off, because its results change over time. The shared compiler halves the build time, but it keeps running and

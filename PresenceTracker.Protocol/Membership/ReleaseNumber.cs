@@ -7,7 +7,7 @@ namespace PresenceTracker.Protocol.Membership;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReleaseNumber
 {
-    public const uint Own = 13;
+    public const uint Own = 14;
 
     public const uint Previous = Own - 1;
 

@@ -43,13 +43,6 @@ public sealed class ElementScenarioTests(Chromium chromium, Firefox firefox, Web
     [MemberData(nameof(Scenarios))]
     public Task In_WebKit(string scenario) => RunAsync(scenario, webKit.EvaluateAsync);
 
-    private static async Task<IResult> ReadReleasedScriptAsync(string version, string file)
-    {
-        using var folder = new TestFolder();
-        await Releases.ExtractClientsAsync(folder.FullName);
-        return Results.Text(await File.ReadAllTextAsync(Path.Combine(folder.FullName, version, file)), JavaScript);
-    }
-
     private static async Task<IResult> ReadGridAsync()
     {
         await ThirdPartyClients.InstalledAsync();
@@ -64,7 +57,6 @@ public sealed class ElementScenarioTests(Chromium chromium, Firefox firefox, Web
             ElementPages.ServeScripts(app);
             app.MapGet("/", () => Results.Text(Page, "text/html"));
             app.MapGet("/scenarios/{file}", (string file) => Results.File(Path.Combine(Folder, file), JavaScript));
-            app.MapGet("/releases/{version}/{file}", ReadReleasedScriptAsync);
             app.MapGet("/ag-grid.js", ReadGridAsync);
             app.MapGet("/picture.svg", () =>
                 Results.Text(Repository.Read("PresenceTracker.Host", "wwwroot", "favicon.svg"), "image/svg+xml")

@@ -4001,7 +4001,7 @@ var ScrollingList = class extends Unproxied {
 };
 
 // <stdin>
-var VERSION = "0.13.0";
+var VERSION = "0.14.0";
 export {
   ConnectionLostError,
   CountsView,

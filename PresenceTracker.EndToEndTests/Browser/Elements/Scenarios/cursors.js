@@ -142,7 +142,7 @@ export async function An_anchor_reveals_no_number_or_value_and_a_malformed_one_s
 export async function Pages_without_anchors_and_anchored_pages_see_each_other() {
   const plain = anchored(TOOLBAR).replace(" anchored", "");
   const [bob, ann, cat, eve] = await Promise.all([
-    open("bob", anchored(TOOLBAR)), open("ann", plain, { script: "/releases/0.10.0/elements.js" }), open("cat", plain), join("eve", MESSAGE),
+    open("bob", anchored(TOOLBAR)), open("ann", plain), open("cat", plain), join("eve", MESSAGE),
   ]);
   await assertShared(ann, bob, ".save");
   point(cat, cat.$(".save"));

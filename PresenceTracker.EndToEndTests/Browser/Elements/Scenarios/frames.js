@@ -2,7 +2,7 @@
 
 import { Presence, PresenceClient } from "/_content/PresenceTracker.SignalR/presence-tracker-client/elements.js";
 
-export const CURRENT = "/_content/PresenceTracker.SignalR/presence-tracker-client/elements.js";
+const SCRIPT = "/_content/PresenceTracker.SignalR/presence-tracker-client/elements.js";
 const TIMEOUT_MS = 20_000;
 
 export const topic = `room:${Date.now()}`;
@@ -23,12 +23,12 @@ export async function until(condition, description = condition) {
 }
 
 /** Resolves with the frame's window when all its elements are active. `JOIN` in the body stands for the attributes that join. */
-export async function open(user, body, { width = 800, height = 600, dir = "ltr", script = CURRENT, head = "" } = {}) {
+export async function open(user, body, { width = 800, height = 600, dir = "ltr", head = "" } = {}) {
   const frame = document.createElement("iframe");
   frame.style.cssText = `position: fixed; left: 0; top: 0; border: 0; width: ${width}px; height: ${height}px`;
   frame.srcdoc = `<!DOCTYPE html><html lang="en" dir="${dir}">${head}
     <style>body { font: 16px/1.5 sans-serif } ::part(cursor), ::part(name) { transition: none }</style>
-    <script type="module">import { configure } from "${script}"; configure({ imageOrigins: ["${location.origin}"] });</script>
+    <script type="module">import { configure } from "${SCRIPT}"; configure({ imageOrigins: ["${location.origin}"] });</script>
     <body>${body.replaceAll("JOIN", `topic="${topic}" user="${user}" join`)}`;
   await new Promise(resolve => document.body.appendChild(frame).addEventListener("load", resolve));
   const page = Object.assign(frame.contentWindow, { $: selector => frame.contentDocument.querySelector(selector) });

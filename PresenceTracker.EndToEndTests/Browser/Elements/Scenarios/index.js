@@ -4,7 +4,6 @@ import * as avatars from "./avatars.js";
 import * as cursors from "./cursors.js";
 import { assertEqual, errors, isCursorOn, open, partsOf, point, type, until } from "./frames.js";
 import * as records from "./records.js";
-import * as releases from "./releases.js";
 import * as typing from "./typing.js";
 
 async function All_four_elements_show_another_user() {
@@ -41,7 +40,7 @@ async function The_count_opens_a_list_with_away_and_busy_users() {
 
 const SCENARIOS = {
   All_four_elements_show_another_user, The_count_opens_a_list_with_away_and_busy_users,
-  ...avatars, ...cursors, ...records, ...releases, ...typing,
+  ...avatars, ...cursors, ...records, ...typing,
 };
 
 /** Resolves with a figure to print, if the scenario has measured one. */

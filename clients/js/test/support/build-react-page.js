@@ -1,12 +1,11 @@
-// Writes page.html, which is rendered here, page.js, which hydrates it, and scenarios.js, the bundle of react-scenarios.js. Also writes
-// react-module.js, which is React for a page without a build step.
+// Writes page.html, which is rendered here, page.js, which hydrates it, and scenarios.js, the bundle of react-scenarios.js.
 // node build-react-page.js FOLDER
 
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import React, { createElement } from "react";
+import { createElement } from "react";
 import { renderToString } from "react-dom/server";
 import { App } from "./react-app.js";
 
@@ -33,14 +32,4 @@ await build({
   bundle: true,
   define: { "process.env.NODE_ENV": '"development"' },
   outfile: join(folder, "scenarios.js"),
-});
-await build({
-  stdin: {
-    contents: `export { ${Object.keys(React).join(", ")} } from "react"; export { createRoot } from "react-dom/client";`,
-    resolveDir: fileURLToPath(new URL(".", import.meta.url)),
-  },
-  bundle: true,
-  format: "esm",
-  define: { "process.env.NODE_ENV": '"development"' },
-  outfile: join(folder, "react-module.js"),
 });

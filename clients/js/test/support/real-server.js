@@ -212,15 +212,6 @@ const scenarios = {
     await eventually(() => assert.deepEqual(outcomes(), [["connected", undefined], ["stopped", "Replaced"]]));
   },
 
-  /** For a hub that was written for 0.5, and lists Jane Doe. */
-  async rejectedSearch() {
-    const page = PresenceClient.connect(url).watchPage("room", { limit: 5, search: "doe" });
-    await eventually(() => assert.deepEqual([page.status, page.error?.code, page.users], ["failed", "InvalidRequest", []]));
-    assert.match(page.error.message, /For search, the hub must/);
-    page.setRange({ limit: 5, search: "", prefix: "ja" });
-    await eventually(() => assert.deepEqual([page.status, keysOf(page)], ["active", ["jane"]]));
-  },
-
   /** For a server that cannot renew tokens. */
   async expire() {
     let seconds = 2;

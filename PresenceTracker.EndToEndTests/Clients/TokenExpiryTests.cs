@@ -1,14 +1,13 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Options;
-using PresenceTracker.EndToEndTests.Clients;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Host;
 using static PresenceTracker.Tests.Clients.Connections.TokenScenario;
 
-namespace PresenceTracker.EndToEndTests.Upgrades;
+namespace PresenceTracker.EndToEndTests.Clients;
 
-public sealed class OlderHostClientTests : WebServerTest
+public sealed class TokenExpiryTests : WebServerTest
 {
     [Fact]
     public async Task Rooms_messages_friends_and_token_expiry_work_with_a_Host_that_cannot_renew_tokens()
