@@ -103,7 +103,6 @@ public static class PresenceServerSideBlazorBuilderExtensions
         var options = new PresenceHubClientOptions { JsonSerializerOptions = tracker.JsonSerializerOptions };
         var transport = ActivatorUtilities.CreateInstance<CircuitTransport>(services);
         var client = new PresenceHubClient(transport, options, tracker.SystemClock, Random.Shared);
-        client.Reconciler.Json.CheckFields = tracker.WarnOfUnmarkedFields;
         client.HandlerFailed += error => tracker.Background.ReportFailure(nameof(PresenceHubClient), error);
         services.GetRequiredService<CircuitPresence>().HubClient = client;
         return client;

@@ -1,9 +1,6 @@
-using System.Collections.Concurrent;
-using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.SignalR;
-using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.SignalR.Client;
@@ -15,10 +12,9 @@ internal sealed class ClientJson
     private const int MetaDepthMax = 32;
 
     private static readonly JsonElement EmptyObject = JsonElement.Parse("{}");
-    private static readonly ConcurrentDictionary<Type, bool> TypesWithFields = new();
 
     private readonly JsonSerializerOptions _metaOptions;
-    private readonly JsonSerializerOptions? _protocolPayloadOptions;
+    private readonly JsonSerializerOptions _payloadOptions;
 
     /// <param name="configured">The options that the application set on the client.</param>
     /// <param name="protocol">The options of the connection's JSON protocol.</param>
@@ -29,17 +25,13 @@ internal sealed class ClientJson
         _metaOptions = new JsonSerializerOptions(Options) { MaxDepth = MetaDepthMax };
         _metaOptions.MakeReadOnly();
 
-        // Programs that set no options on the client rely on the connection's converters for their payloads.
-        if (chosen is null && protocol is not null)
-            _protocolPayloadOptions = WithResolver(protocol);
+        // Without options of its own, the client writes payloads like the other arguments of its connection.
+        _payloadOptions = chosen is null && protocol is not null ? WithResolver(protocol) : Options;
     }
 
     public static JsonSerializerOptions DefaultOptions { get; } = WithResolver(new JsonSerializerOptions(JsonSerializerDefaults.Web));
 
     public JsonSerializerOptions Options { get; }
-
-    /// <summary>Called with the type of each value that is written.</summary>
-    public Action<Type>? CheckFields { get; set; }
 
     public static bool IsEmptyObject(JsonElement json) => json.ValueKind == JsonValueKind.Object && json.GetPropertyCount() == 0;
 
@@ -54,7 +46,7 @@ internal sealed class ClientJson
             value = json.Deserialize(type);
             return value is not null;
         }
-        catch (Exception)
+        catch (Exception error) when (error is not ContractException)
         {
             // Constructors, setters and converters can reject another client's JSON with any exception.
             value = default;
@@ -71,12 +63,6 @@ internal sealed class ClientJson
         foreach (var member in json.EnumerateObject().Where(member => !isRemoved(member.Name)))
             members[member.Name] = member.Value;
         return WireValues.ToJson(members);
-    }
-
-    public void WarnOfUnmarkedFields(Action<Action<ILogger>> log)
-    {
-        if (JsonSerializer.IsReflectionEnabledByDefault)
-            CheckFields = new UnmarkedFields(ListedBases.Prefer(Options), log).Check;
     }
 
     public JsonElement WriteMeta(object? meta)
@@ -99,29 +85,21 @@ internal sealed class ClientJson
         if (MistakenValues.FaultOf(payload) is { } fault)
             throw new HubException($"Invalid message payload: {fault}.").WithCode(PresenceErrorCodes.InvalidRequest);
 
+        return Write(payload, _payloadOptions);
+    }
+
+    private static JsonTypeInfo<T> TypeInfoOf<T>(JsonSerializerOptions options) => (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
+
+    private static JsonElement Write(object value, JsonSerializerOptions options)
+    {
         try
         {
-            var usesProtocolOptions =
-                JsonSerializer.IsReflectionEnabledByDefault
-                && _protocolPayloadOptions is not null
-                && !TypesWithFields.GetOrAdd(payload.GetType(), type => HasFields(type, []));
-            return Write(payload, usesProtocolOptions ? _protocolPayloadOptions! : Options);
+            return Serialize(value, options);
         }
         catch (Exception error) when (error is NotSupportedException or JsonException)
         {
             throw NotSerializable(error);
         }
-    }
-
-    private static JsonTypeInfo<T> TypeInfoOf<T>(JsonSerializerOptions options) => (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
-
-    private JsonElement Write(object value, JsonSerializerOptions options)
-    {
-        if (!JsonSerializer.IsReflectionEnabledByDefault)
-            return Serialize(value, options);
-
-        CheckFields?.Invoke(value.GetType());
-        return ListedBases.Write(options, chosen => Serialize(value, chosen));
     }
 
     // Serializing as object writes the type discriminator of a polymorphic base type.
@@ -153,34 +131,5 @@ internal sealed class ClientJson
         };
         copy.MakeReadOnly();
         return copy;
-    }
-
-    /// <summary>
-    /// Whether the type, or a type within it, has fields to serialize or a property that would recurse forever.
-    /// The connection's options have never applied to such a payload, and its readers rely on that.
-    /// </summary>
-    private static bool HasFields(Type type, HashSet<Type> seen)
-    {
-        if (!JsonSerializer.IsReflectionEnabledByDefault || !seen.Add(type))
-            return false;
-        if (type.HasElementType)
-            return HasFields(type.GetElementType()!, seen);
-        if (type.GetGenericArguments().Any(argument => HasFields(argument, seen)))
-            return true;
-
-        try
-        {
-            return DefaultOptions.GetTypeInfo(type) is { Kind: JsonTypeInfoKind.Object } info
-                && info.Properties.Any(property =>
-                    property.AttributeProvider is FieldInfo
-                    || FieldContracts.IsEndless(info, property)
-                    || HasFields(property.PropertyType, seen)
-                );
-        }
-        catch (Exception error) when (error is NotSupportedException or InvalidOperationException or ArgumentException)
-        {
-            // One of the connection's converters may support the type.
-            return false;
-        }
     }
 }

@@ -60,7 +60,6 @@ public sealed class PresenceHubClient : IAsyncDisposable
         _loop = new ClientLoop(time, random, events);
         _status = new(events, () => StatusChanged);
         var json = new ClientJson(options?.JsonSerializerOptions, transport.JsonOptions);
-        json.WarnOfUnmarkedFields(events.Log);
         Reconciler = new Reconciler(_loop, transport, json, new ClientIdentity(options));
 
         var (connector, tokens) = (Reconciler.Connector, Reconciler.Tokens);

@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -14,19 +13,17 @@ internal static class ApplicationJson
 {
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Extended = new();
 
-    // For the types that no resolver of the application knows.
-    private static readonly DefaultJsonTypeInfoResolver Fallback = new() { Modifiers = { type => Modify(type, addsFields: () => true) } };
-
     /// <summary>The options of an application that sets none.</summary>
     public static JsonSerializerOptions Options { get; } = Create(new JsonSerializerOptions(JsonSerializerDefaults.Web));
 
-    /// <summary>Returns a read-only copy that supports fields and Newtonsoft's tokens, and uses reflection for unknown types.</summary>
+    /// <summary>Returns a read-only copy that adds <see cref="PublicFields"/> and <see cref="ContractChecks"/>.</summary>
     public static JsonSerializerOptions Create(JsonSerializerOptions options)
     {
-        var resolvers = options.TypeInfoResolverChain.Select(Extend).Append(Fallback);
+        var own = options.TypeInfoResolverChain.ToArray();
+        var resolver = JsonTypeInfoResolver.Combine([.. own.Select(WithFields), WithFields(new UnlistedTypes(own))]);
         var copy = new JsonSerializerOptions(options)
         {
-            TypeInfoResolver = JsonTypeInfoResolver.Combine([new NewtonsoftTokenResolver(), .. resolvers]),
+            TypeInfoResolver = resolver.WithAddedModifier(ContractChecks.AddTo).WithAddedModifier(Discriminators.AllowInStrictType),
 
             // Other clients, and code that merges metas, need not put "$type" first.
             AllowOutOfOrderMetadataProperties = true,
@@ -58,74 +55,24 @@ internal static class ApplicationJson
         return ancestors;
     }
 
-    // Options have a resolver even if the application has set none, once they have been used.
-    private static IJsonTypeInfoResolver Extend(IJsonTypeInfoResolver resolver)
+    // Any other resolver or modifier has chosen the members itself, and would not get to see the fields that we add.
+    private static IJsonTypeInfoResolver WithFields(IJsonTypeInfoResolver resolver) =>
+        resolver is JsonSerializerContext or UnlistedTypes
+        || (resolver is DefaultJsonTypeInfoResolver { Modifiers.Count: 0 } && resolver.GetType() == typeof(DefaultJsonTypeInfoResolver))
+            ? resolver.WithAddedModifier(PublicFields.AddTo)
+            : resolver;
+
+    /// <summary>
+    /// Uses reflection for the types that the application's resolvers do not list, such as anonymous types. A type with a listed base is
+    /// left to System.Text.Json, which writes only the members of that base.
+    /// </summary>
+    private sealed class UnlistedTypes(IJsonTypeInfoResolver[] listed) : IJsonTypeInfoResolver
     {
-        if (resolver.GetType() != typeof(DefaultJsonTypeInfoResolver))
-        {
-            // A custom resolver may have chosen the members, so it gets fields only where it would write {}.
-            return resolver.WithAddedModifier(type =>
-                Modify(type, addsFields: () =>
-                    !type.Options.IncludeFields && (resolver is JsonSerializerContext ? NeedsFields(type) : type.Properties.Count == 0)
-                )
-            );
-        }
+        private readonly DefaultJsonTypeInfoResolver _reflection = new();
 
-        // The application's modifiers run last, so that they can rename or remove the fields.
-        var reflection = new DefaultJsonTypeInfoResolver
-        {
-            Modifiers = { type => Modify(type, addsFields: () => NeedsFields(type) && !HasChosenMembers(resolver, type)) },
-        };
-        foreach (var modifier in ((DefaultJsonTypeInfoResolver)resolver).Modifiers)
-            reflection.Modifiers.Add(modifier);
-        return reflection;
-    }
-
-    // A class that is written with any member may keep private data in its fields.
-    private static bool NeedsFields(JsonTypeInfo type) => type.Type.IsValueType || !HasMembers(type);
-
-    private static bool HasChosenMembers(IJsonTypeInfoResolver resolver, JsonTypeInfo type)
-    {
-        try
-        {
-            return !NeedsFields(resolver.GetTypeInfo(type.Type, type.Options)!);
-        }
-        catch (Exception)
-        {
-            // A modifier that renames or removes a field may expect it to be there.
-            return false;
-        }
-    }
-
-    private static void Modify(JsonTypeInfo type, Func<bool> addsFields)
-    {
-        if (type.Kind != JsonTypeInfoKind.Object)
-            return;
-
-        FieldContracts.Modify(type, addsFields);
-        if ((type.UnmappedMemberHandling ?? type.Options.UnmappedMemberHandling) == JsonUnmappedMemberHandling.Disallow)
-            IgnoreDiscriminators(type);
-    }
-
-    // A derived type is written with the discriminator of its base. Strict options would reject that when it is read as itself.
-    private static void IgnoreDiscriminators(JsonTypeInfo type)
-    {
-        foreach (
-            var ancestor in AncestorsOf(type.Type).Where(ancestor => ancestor.IsDefined(typeof(JsonDerivedTypeAttribute), inherit: false))
-        )
-        {
-            var name = ancestor.GetCustomAttribute<JsonPolymorphicAttribute>()?.TypeDiscriminatorPropertyName ?? "$type";
-            if (type.Properties.Any(property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase)))
-                continue;
-
-            var ignored = new JsonPropertyInfoValues<object>
-            {
-                DeclaringType = type.Type,
-                PropertyName = name,
-                JsonPropertyName = name,
-                IgnoreCondition = JsonIgnoreCondition.Always,
-            };
-            type.Properties.Add(JsonMetadataServices.CreatePropertyInfo(type.Options, ignored));
-        }
+        public JsonTypeInfo? GetTypeInfo(Type type, JsonSerializerOptions options) =>
+            AncestorsOf(type).Exists(ancestor => listed.Any(resolver => HasMembers(resolver.GetTypeInfo(ancestor, options))))
+                ? null
+                : _reflection.GetTypeInfo(type, options);
     }
 }

@@ -16,7 +16,7 @@ internal static class UntrustedJson
             value = JsonSerializer.Deserialize(utf8, type);
             return value is not null;
         }
-        catch (Exception)
+        catch (Exception error) when (error is not ContractException)
         {
             // Constructors, setters and converters can reject a value with any exception.
             value = default;

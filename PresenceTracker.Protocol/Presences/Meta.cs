@@ -99,8 +99,7 @@ public sealed class Meta
 
     /// <summary>Deserializes the meta as <typeparamref name="T"/>.</summary>
     /// <param name="options">
-    /// Default: the JSON options of the tracker that the meta came from, or else the System.Text.Json web defaults. If the type has no
-    /// settable properties, its public fields are set.
+    /// Default: the JSON options of the tracker that the meta came from, or else the System.Text.Json web defaults.
     /// </param>
     /// <exception cref="JsonException">The JSON cannot be deserialized as <typeparamref name="T"/>.</exception>
     public T? As<T>(JsonSerializerOptions? options = null) =>

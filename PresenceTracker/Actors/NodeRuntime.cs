@@ -93,8 +93,6 @@ internal sealed class NodeRuntime : INodeContext
 
     public PresenceJsonSetup? Json { get; init; }
 
-    public UnmarkedFields? UnmarkedFields { get; init; }
-
     public LastSeenTimes LastSeen { get; }
 
     /// <summary>The visible presences of each shard.</summary>

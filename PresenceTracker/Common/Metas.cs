@@ -13,14 +13,13 @@ public static class Metas
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> OptionsWritingAllFields = [];
 
     /// <summary>
-    /// Serializes a value to a meta with the System.Text.Json web defaults. To support types that keep their data in fields, public fields
-    /// are also serialized if the type has no settable properties. With <paramref name="options"/>, a class gets its fields only if it
-    /// has no other members.
+    /// Serializes a value to a meta with <paramref name="options"/>, or else with the System.Text.Json web defaults. A struct without
+    /// settable properties, or a class that has only fields, includes its public fields.
     /// </summary>
     /// <remarks>If your tracker has JSON options, call <c>Tracker.CreateMeta</c> instead, which applies them.</remarks>
     /// <exception cref="InvalidMetaException">The value does not serialize to a JSON object that is a valid meta.</exception>
     public static Meta From<TMeta>(TMeta value, JsonSerializerOptions? options = null) =>
-        From(value, ApplicationJson.ForCall(options), nameof(value), isForCall: options is not null);
+        From(value, ApplicationJson.ForCall(options), nameof(value));
 
     /// <summary>Parses JSON text as a meta.</summary>
     /// <exception cref="InvalidMetaException">The text is not a JSON object that is a valid meta.</exception>
@@ -74,20 +73,14 @@ public static class Metas
     }
 
     /// <param name="parameter">The name of the public method's parameter that received the value, for the error message.</param>
-    internal static Meta From<TMeta>(
-        TMeta value,
-        JsonSerializerOptions? options,
-        string parameter,
-        UnmarkedFields? unmarked = null,
-        bool isForCall = false
-    )
+    internal static Meta From<TMeta>(TMeta value, JsonSerializerOptions? options, string parameter)
     {
         if (value is Meta meta)
             return meta;
         if (MistakenValues.FaultOf(value) is { } mistake)
             throw new InvalidMetaException(Excerpt.OfType(value), mistake, parameter) { PlainMessage = $"Invalid meta: {mistake}." };
 
-        var utf8 = Serialize(value, options ?? ApplicationJson.Options, parameter, unmarked, isForCall);
+        var utf8 = Serialize(value, options ?? ApplicationJson.Options, parameter);
         if (Meta.TryParse(utf8, out var fault) is { } parsed)
             return parsed;
 
@@ -121,20 +114,11 @@ public static class Metas
     private static Meta Parse(ReadOnlySpan<byte> utf8, string parameter) =>
         Meta.TryParse(utf8, out var fault) ?? throw new InvalidMetaException(Excerpt.Of(utf8), fault!, parameter);
 
-    private static byte[] SerializeForCall<TMeta>(TMeta value, JsonSerializerOptions options) =>
-        ListedBases.Write(options, chosen => PolymorphicJson.Serialize(value, chosen, unmarked: null));
-
-    private static byte[] Serialize<TMeta>(
-        TMeta value,
-        JsonSerializerOptions options,
-        string parameter,
-        UnmarkedFields? unmarked,
-        bool isForCall
-    )
+    private static byte[] Serialize<TMeta>(TMeta value, JsonSerializerOptions options, string parameter)
     {
         try
         {
-            return isForCall ? SerializeForCall(value, options) : PolymorphicJson.Serialize(value, options, unmarked);
+            return Discriminators.Serialize(value, options);
         }
         catch (Exception unserializable) when (unserializable is JsonException or NotSupportedException or ArgumentException)
         {

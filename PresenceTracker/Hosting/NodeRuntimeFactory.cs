@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Akka.Cluster;
-using Akka.Event;
 using PresenceTracker.Actors;
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
@@ -26,7 +25,6 @@ internal static class NodeRuntimeFactory
         {
             Ports = new PeerPorts(clock, HandshakeTrial.For(system)) { Resolver = PeerResolver.For(system.Settings.Config), Link = link },
             Json = PresenceJsonSetup.Of(system),
-            UnmarkedFields = UnmarkedFieldsOf(system),
 
             // A real stall must not extend the deadlines of a test's clock.
             Load = hasFakeClock ? ProcessLoad.Unsampled(clock) : ProcessLoad.Shared,
@@ -39,11 +37,6 @@ internal static class NodeRuntimeFactory
         link?.Observe(runtime.Metrics.Meter, PresenceMetrics.Tag("node", self.Address));
         return runtime;
     }
-
-    public static UnmarkedFields UnmarkedFieldsOf(ActorSystem system) =>
-        new(PresenceJsonSetup.Of(system)?.Options ?? ApplicationJson.Options, write =>
-            write(Logging.GetLogger(system, typeof(Tracker)).AsLogger())
-        );
 
     // A system without remoting has no address that anyone could use; it is a cluster of one.
     private static string AddressOf(ExtendedActorSystem system) =>

@@ -39,7 +39,6 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
     private readonly IActorRef _following; // Serves the subscriptions.
     private readonly PresenceSettings _settings;
     private readonly RequestCheck _check;
-    private readonly UnmarkedFields _unmarkedFields;
     private readonly Owner.LeaseOwner _owner;
 
     private PresenceClient(ActorSystem system, PresenceSettings settings, PresenceClientOptions options, Owner.LeaseOwner owner)
@@ -47,7 +46,6 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         _system = system;
         _settings = settings;
         _check = new RequestCheck(settings);
-        _unmarkedFields = NodeRuntimeFactory.UnmarkedFieldsOf(system);
         _owner = owner;
         system.Settings.InjectTopLevelFallback(DistributedPubSub.DefaultConfig());
         PresenceSerializer.Of((ExtendedActorSystem)system); // Registers the serializer.
@@ -128,7 +126,7 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         await TrackOrUpdateAsync(
                 topic,
                 key,
-                Metas.From(meta, PresenceJsonSetup.Of(_system)?.Options, nameof(meta), _unmarkedFields),
+                Metas.From(meta, PresenceJsonSetup.Of(_system)?.Options, nameof(meta)),
                 cancellationToken
             )
             .ConfigureAwait(false);

@@ -21,7 +21,7 @@ internal static class MessageCheck
     }
 
     /// <exception cref="InvalidPayloadException">The value does not serialize to JSON.</exception>
-    public static byte[] Serialize<TPayload>(TPayload payload, JsonSerializerOptions options, UnmarkedFields? unmarked = null)
+    public static byte[] Serialize<TPayload>(TPayload payload, JsonSerializerOptions options)
     {
         if (MistakenValues.FaultOf(payload) is { } mistake)
         {
@@ -34,7 +34,7 @@ internal static class MessageCheck
         // Serialization runs the caller's getters and converters, which can throw any exception.
         try
         {
-            return PolymorphicJson.Serialize(payload, options, unmarked);
+            return Discriminators.Serialize(payload, options);
         }
         catch (Exception unserializable)
         {

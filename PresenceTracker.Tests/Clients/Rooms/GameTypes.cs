@@ -27,6 +27,7 @@ internal readonly struct AccountId(ulong id)
     public readonly ulong Value = id;
 }
 
+[method: JsonConstructor]
 internal readonly struct GridCell(int row, int column)
 {
     private readonly int _column = column;

@@ -1,7 +1,6 @@
 using System.Numerics;
 using System.Text.Json.Serialization.Metadata;
 using System.Threading.Channels;
-using Newtonsoft.Json.Linq;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.Tests.Library.Messages;
 
@@ -70,18 +69,6 @@ public sealed class JsonFormTests : WebServerTest
     }
 
     [Theory]
-    [MemberData(nameof(Setups))]
-    public async Task Newtonsoft_tokens_keep_their_JSON(string options, bool usesMessagePack)
-    {
-        const string Date = "2020-01-01T00:00:00-07:00";
-        await StartAsync(options, usesMessagePack);
-        var token = new JObject { ["name"] = Date, ["items"] = new JArray(1, true) };
-
-        await AssertFormAsync(token, $$"""{"name":"{{Date}}","items":[1,true]}""", (JObject read) => (string?)read["name"] == Date);
-        await AssertFormAsync(new { Name = new JValue("ann") }, """{"name":"ann"}""", (JToken read) => (string?)read["name"] == "ann");
-    }
-
-    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_client_updates_with_the_meta_that_it_has_read_from_the_list(bool usesMessagePack)
@@ -136,20 +123,11 @@ public sealed class JsonFormTests : WebServerTest
     }
 
     [Fact]
-    public void A_value_that_is_declared_as_an_empty_base_keeps_its_members() =>
-        Assert.Equal("""{"target":7}""", $"{Metas.From<Command>(new Attack(7))}");
-
-    [Fact]
-    public void JSON_cannot_set_what_the_constructor_of_a_struct_does_not_accept() =>
-        Assert.True(Metas.Parse("""{"ready":true,"isAdmin":true}""").As<Seat>() is { Ready: true, IsAdmin: false });
-
-    [Fact]
     public void A_custom_resolver_keeps_its_choice_of_members()
     {
         var json = new JsonSerializerOptions { TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(_ => { }) };
 
         Assert.Equal("""{"IsIdentity":true}""", $"{Metas.From(Quaternion.Identity, json)}");
-        Assert.Equal("""{"X":1,"Y":1}""", $"{Metas.From(Vector2.One, json)}");
     }
 
     private async Task StartAsync(string options, bool usesMessagePack)
@@ -201,17 +179,6 @@ public sealed class JsonFormTests : WebServerTest
         Assert.All(read, one => Assert.True(isEqual(one!)));
         await room.LeaveAsync().InTime();
     }
-
-    private readonly struct Seat(bool ready)
-    {
-        public bool Ready { get; } = ready;
-
-        public bool IsAdmin { get; }
-    }
-
-    private abstract record Command;
-
-    private sealed record Attack(int Target) : Command;
 
     private record Profile(string Name);
 

@@ -59,7 +59,7 @@ public sealed class FieldTypesTests(SingleNode node)
     }
 
     [Fact]
-    public async Task Fields_are_serialized_together_with_read_only_properties()
+    public async Task The_fields_of_a_struct_are_serialized_together_with_its_read_only_properties()
     {
         var hero = new Hero
         {
@@ -121,7 +121,7 @@ public sealed class FieldTypesTests(SingleNode node)
     }
 
 #pragma warning disable CA1051, IDE1006, SA1300, SA1307 // Named as in games.
-    private sealed class Hero
+    private struct Hero()
     {
         public string Name = "";
         public int hp;
@@ -131,9 +131,9 @@ public sealed class FieldTypesTests(SingleNode node)
         public Type Kind = typeof(Hero);
         public IntPtr Handle = 1;
 
-        public bool IsDead => hp <= 0;
+        public readonly bool IsDead => hp <= 0;
 
-        public int Level => level;
+        public readonly int Level => level;
     }
 
     private sealed class Ghost

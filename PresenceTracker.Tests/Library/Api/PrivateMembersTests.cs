@@ -1,40 +1,90 @@
+using System.Numerics;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Microsoft.Extensions.Logging;
+using Newtonsoft.Json.Linq;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.Tests.Contract;
 using static PresenceTracker.Tests.Contract.OrdinaryTypes;
 
 namespace PresenceTracker.Tests.Library.Api;
 
-/// <summary>No member that the application has left out is published. <see cref="JsonContractTests"/> has more types.</summary>
-public sealed class PrivateMembersTests : WebServerTest
+/// <summary>Nothing that an application leaves out is published, and no value is lost. See also <see cref="JsonContractTests"/>.</summary>
+public sealed class PrivateMembersTests
 {
     private const string OnlyName = """{"name":"ann"}""";
 
+    private static readonly Dictionary<string, (object Value, string Advice)> Rejected = new()
+    {
+        ["only private data"] = (new Hidden(), "would lose all its members"),
+        ["an empty base, nested"] = (new { Next = (Command)new Attack(7) }, "would lose all its members"),
+        ["JObject"] = (new JObject { ["level"] = 3 }, "JsonNode.Parse"),
+        ["JValue, nested"] = (new { Level = new JValue(3) }, "JsonNode.Parse"),
+        ["ignored by Newtonsoft"] = (new NewtonsoftUser(), "[System.Text.Json.Serialization.JsonIgnore]"),
+        ["not opted in with Newtonsoft"] = (new OptInUser(), "SessionToken"),
+    };
+
+    public static TheoryData<string> RejectedNames => [.. Rejected.Keys];
+
     [Theory]
+    [InlineData("default")]
+    [InlineData("fresh")]
     [InlineData("used")]
     [InlineData("generated")]
     public async Task The_fields_of_a_class_with_properties_are_neither_written_nor_read(string options)
     {
         await using var node = PresenceNode.StartInMemory(new() { JsonSerializerOptions = JsonContractTests.OptionsOf(options) });
+        var client = new ClientJson(JsonContractTests.OptionsOf(options), protocol: null);
 
-        await node.Tracker.TrackAsync(Room, "ann", Owner.Connection("c1"), new Session());
-        await node.Tracker.TrackAsync(Room, "ann", Owner.Connection("c2"), new Device());
-
-        Assert.Equal([OnlyName, OnlyName], node.Tracker.List(Room).Select(presence => $"{presence.Meta}"));
+        Assert.All((object[])[new Session(), new Device(), new Unlisted()], value =>
+        {
+            Assert.Equal(OnlyName, $"{node.Tracker.CreateMeta(value)}");
+            Assert.Equal(OnlyName, client.WriteMeta(value).GetRawText());
+        });
         Assert.Equal("secret", node.Tracker.CreateMeta(new { SessionToken = "forged" }).As<Session>()!.SessionToken);
+    }
+
+    [Theory]
+    [MemberData(nameof(RejectedNames))]
+    public void A_value_that_would_lose_or_leak_data_is_rejected_by_the_node_and_the_client(string name)
+    {
+        var (value, advice) = Rejected[name];
+        var client = new ClientJson(configured: null, protocol: null);
+
+        Exception[] errors =
+        [
+            Assert.Throws<InvalidMetaException>(() => Metas.From(value)),
+            Assert.Throws<HubException>(() => client.WriteMeta(value)),
+            Assert.Throws<HubException>(() => client.WritePayload(value)),
+        ];
+
+        Assert.All(errors, error => Assert.Contains(advice, error.Message, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_value_without_data_and_a_value_whose_members_are_all_ignored_are_empty_objects() =>
+        Assert.All((object[])[new(), new { }, new Wait(), new AllIgnored()], value => Assert.Equal("{}", $"{Metas.From(value)}"));
+
+    [Fact]
+    public void Fields_that_another_serializer_ignores_are_not_added() => Assert.Equal(OnlyName, $"{Metas.From(new UnityUser())}");
+
+    [Fact]
+    public void An_attribute_of_System_Text_Json_decides_for_a_member_that_Newtonsoft_ignores() =>
+        Assert.Equal(OnlyName, $"{Metas.From(new MarkedForBoth())}");
+
+    [Fact]
+    public void A_struct_that_would_be_read_as_zeros_is_an_error()
+    {
+        var meta = Metas.From(new Seat(4));
+
+        var error = Assert.ThrowsAny<JsonException>(() => meta.As<Seat>());
+
+        Assert.Contains("[JsonConstructor]", error.Message, StringComparison.Ordinal);
+        Assert.ThrowsAny<JsonException>(() => meta.TryAs<Seat>(out _));
     }
 
     [Fact]
     public void A_value_that_is_declared_as_an_intermediate_base_has_only_the_members_of_that_base() =>
         Assert.Equal(OnlyName, $"{Metas.From<Profile>(new Account("ann", "ann@example.com"))}");
-
-    [Fact]
-    public void A_type_that_only_overrides_or_implements_the_declared_members_keeps_its_discriminator() =>
-        Assert.All([Metas.From<Move>(new Jump()), Metas.From<IMove>(new Jump())], meta =>
-            Assert.Equal("""{"$type":"jump","cost":2}""", $"{meta}")
-        );
 
     [Fact]
     public void An_object_whose_base_is_in_the_context_of_a_call_has_only_the_members_of_that_base()
@@ -58,43 +108,11 @@ public sealed class PrivateMembersTests : WebServerTest
     }
 
     [Fact]
-    public void A_modifier_can_remove_a_field_of_a_class_that_has_only_fields() =>
-        Assert.Equal("""{"Level":3}""", $"{Metas.From(new OnlyFields(), WithModifier(type => type.Properties.RemoveAt(1)))}");
-
-    [Theory]
-    [InlineData("default", "published", false)]
-    [InlineData("default", "published", true)]
-    [InlineData("used", "left out", false)]
-    [InlineData("generated", "left out", true)]
-    public async Task Only_a_class_whose_JSON_depends_on_the_options_causes_a_warning(string options, string outcome, bool usesClient)
+    public void A_resolver_of_the_application_gets_no_fields()
     {
-        using var log = new RecordingLoggerProvider("PresenceTracker");
-        using var loggers = LoggerFactory.Create(logging => logging.AddProvider(log));
-        var json = JsonContractTests.OptionsOf(options);
-        var app = await HubApp.StartInMemoryAsync(add: services =>
-            services.Configure<PresenceTrackerOptions>(node =>
-                (node.JsonSerializerOptions, node.LoggerFactory, node.Hocon) = (json, loggers, $"{node.Hocon}\nakka.loglevel = WARNING")
-            )
-        );
-        var connection = InMemoryServers.ConnectionBuilder().WithUrl(DisposeAfterTest(app).Hub).Build();
-        await using var client = new PresenceHubClient(
-            connection,
-            new() { JsonSerializerOptions = json, Logger = log.CreateLogger("PresenceTracker") }
-        );
-        client.Start();
-        var room = new PresenceRoom(client, Room);
-        await room.JoinAsync("ann").InTime();
+        var error = Assert.Throws<InvalidMetaException>(() => Metas.From(Vector2.One, WithModifier(_ => { })));
 
-        object[] clear = [new Settable(), new Marked(), new OnlyFields(), new IgnoredProperty(), new Health()];
-        foreach (var value in (object[])[.. clear, new Party([]), new Party([new()]), new PartlyMarked()])
-            await (usesClient ? room.SendAsync("sample", value) : app.Tracker.PublishAsync(Room, "sample", value)).InTime();
-
-        var warnings = log
-            .Entries.Select(entry => entry.Text)
-            .Where(text => text.Contains("[JsonInclude]") && text.Contains("[JsonIgnore]"));
-        await Expect.UntilAsync(() => warnings.Any(text => text.Contains(nameof(PartlyMarked))), "the last warning");
-        Assert.Equal(2, warnings.Count());
-        Assert.Contains($"SessionToken of {typeof(Session)} are {outcome}", warnings.First(), StringComparison.Ordinal);
+        Assert.Contains("IncludeFields", error.Message, StringComparison.Ordinal);
     }
 
     private static JsonSerializerOptions WithModifier(Action<JsonTypeInfo> modify)
@@ -108,21 +126,60 @@ public sealed class PrivateMembersTests : WebServerTest
         return new() { TypeInfoResolver = resolver };
     }
 
-    [JsonDerivedType(typeof(Jump), "jump")]
-    private interface IInput;
-
-    private interface IMove : IInput
+    private readonly struct Seat(int number)
     {
-        int Cost { get; }
+        public int Number { get; } = number;
     }
 
-    private abstract class Move : IMove
+    private sealed record Wait : Command;
+
+    private sealed class Hidden
     {
-        public abstract int Cost { get; }
+        internal string Name { get; set; } = "ann";
     }
 
-    private sealed class Jump : Move
+    private sealed class AllIgnored
     {
-        public override int Cost => 2;
+        [JsonIgnore]
+        public string SessionToken { get; set; } = "secret";
+    }
+
+    private sealed class NewtonsoftUser
+    {
+        public string Name { get; set; } = "ann";
+
+        [Newtonsoft.Json.JsonIgnore]
+        public string SessionToken { get; set; } = "secret";
+    }
+
+    [Newtonsoft.Json.JsonObject(Newtonsoft.Json.MemberSerialization.OptIn)]
+    private sealed class OptInUser
+    {
+        [Newtonsoft.Json.JsonProperty]
+        public string Name { get; set; } = "ann";
+
+        public string SessionToken { get; set; } = "secret";
+    }
+
+    private sealed class MarkedForBoth
+    {
+        [Newtonsoft.Json.JsonIgnore]
+        [JsonInclude]
+        public string Name { get; set; } = "ann";
+
+        [Newtonsoft.Json.JsonIgnore]
+        [JsonIgnore]
+        public string SessionToken { get; set; } = "secret";
+    }
+
+    private sealed class UnityUser
+    {
+        public string Name = "ann";
+
+        [NonSerialized]
+        public string Password = "secret";
+
+        [Newtonsoft.Json.JsonIgnore]
+        public string SessionToken = "secret";
     }
 }
