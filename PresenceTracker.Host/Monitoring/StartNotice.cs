@@ -33,8 +33,6 @@ internal sealed partial class StartNotice(
             LogHttpKeysAllowed();
         foreach (var ignored in settings.Telemetry.IgnoredVariables)
             LogIgnoredTelemetryVariable(ignored.Name, ignored.Expected);
-        foreach (var section in settings.IgnoredSections)
-            LogIgnoredSection(section);
         if (settings.IsOpenThroughProxy)
             LogOpenThroughProxy(settings.AllowedHosts, HostOption.ApiKey.Argument, HostOption.Insecure.Argument);
         if (hub.Value.SortBy is { } field)
@@ -103,12 +101,4 @@ internal sealed partial class StartNotice(
 
     [LoggerMessage(4320, LogLevel.Warning, "Ignoring the environment variable {Variable}. Expected {Expected}")]
     private partial void LogIgnoredTelemetryVariable(string variable, string expected);
-
-    [LoggerMessage(
-        4322,
-        LogLevel.Warning,
-        "Ignoring the section {Section} of the --config file. The server reads Logging and Kestrel only with that spelling, "
-            + "and only from a regular file that is valid JSON"
-    )]
-    private partial void LogIgnoredSection(string section);
 }

@@ -1,4 +1,5 @@
 using PresenceTracker.Configuration;
+using PresenceTracker.Configuration.Hocon;
 
 namespace PresenceTracker.Host.Settings;
 
@@ -17,11 +18,11 @@ internal static class FrameworkSettings
         ("Kestrel", ["Endpoints", "Certificates"]),
     ];
 
-    /// <summary>Whether a top-level key is one of ASP.NET Core.</summary>
-    public static bool IsSection(string name) => Sections.Contains(name, StringComparer.OrdinalIgnoreCase);
-
-    /// <summary>Whether a top-level key is one of ASP.NET Core, or close to one.</summary>
-    public static bool ResemblesSection(string name) => Nearest(name, Sections) is not null;
+    /// <summary>Finds the sections of a HOCON file that are meant for ASP.NET Core, which does not read that file.</summary>
+    public static IEnumerable<string> FindSectionsIn(HoconDocument document) =>
+        from name in document.Config.Root?.GetObject()?.Items.Keys.AsEnumerable() ?? []
+        where Nearest(name, Sections) is not null
+        select $"{name}: move this section from the HOCON file to appsettings.json, or to a --config file with the extension .json";
 
     /// <summary>Finds keys in a settings file that are close to a known key.</summary>
     public static IEnumerable<ConfigurationFault> FindMisspelledKeys(IConfigurationProvider file) =>

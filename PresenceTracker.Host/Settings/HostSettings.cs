@@ -18,9 +18,6 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
     /// <summary>The node's address, HOCON file, transport and store. The file is read only once, because it can be a pipe.</summary>
     public required PresenceTrackerOptions Node { get; init; }
 
-    /// <summary>The sections of the HOCON file that are meant for ASP.NET Core, but do not reach it.</summary>
-    public IReadOnlyList<string> IgnoredSections { get; private set; } = [];
-
     public string? ApiKey { get; init; }
 
     public string? PreviousApiKey { get; init; }
@@ -99,7 +96,6 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
             WebhookSecret = Secrets.WebhookKeyOf(reader.Text(HostOption.WebhookSecret.Name)),
             PreviousWebhookSecret = Secrets.WebhookKeyOf(reader.Text(HostOption.PreviousWebhookSecret.Name)),
         };
-        settings.IgnoredSections = [.. FrameworkSectionsSource.FindIgnored(settings.Node.HoconDocument, configuration)];
         errors.AddRange(settings.ValidateSecret(HostOption.WebhookSecret, HostOption.PreviousWebhookSecret));
         errors.AddRange(settings.ValidateSecret(HostOption.ApiKey, HostOption.PreviousApiKey));
         if (values[HostOption.WebhookUrl.Name] is not null && reader.Text(HostOption.WebhookSecret.Name) is null)
@@ -187,12 +183,12 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
 
     private static HoconDocument? LoadHocon(string? file, List<string> errors)
     {
-        if (file is null || SettingsFile.IsAppSettings(file))
+        if (file is null || (SettingsFile.IsJson(file) && File.Exists(file)))
             return null;
 
         List<ConfigurationFault> found = [];
         var document = HoconDocument.Load(file, found);
-        errors.AddRange(found.Select(StartupErrors.Of));
+        errors.AddRange(found.Select(StartupErrors.Of).Concat(FrameworkSettings.FindSectionsIn(document)));
         return document;
     }
 

@@ -56,42 +56,25 @@ internal static class SettingsFile
         return builder;
     }
 
-    /// <summary>
-    /// Adds the file that <c>--config</c> names, with precedence over the other files: all of it if it has the format of appsettings.json,
-    /// and otherwise only the sections of ASP.NET Core.
-    /// </summary>
+    /// <summary>Adds the file that <c>--config</c> names, with precedence over the other files, if it is a JSON file.</summary>
     public static void AddNamedFile(ConfigurationManager configuration)
     {
         var path = Read(configuration, errors: [])[HostOption.Config.Name]?.Joined.Trim();
-        if (!File.Exists(path))
+        if (!IsJson(path) || !File.Exists(path))
             return;
 
-        var (file, isAppSettings) = (new FileInfo(path), IsAppSettings(path));
-        if (isAppSettings)
-            Check(file);
-        else if (LengthOf(path) is 0 or > HoconDocument.LengthMax)
-            return;
-
-        var source = isAppSettings ? new JsonConfigurationSource() : new FrameworkSectionsSource();
-        (source.FileProvider, source.Path) = (new PhysicalFileProvider(file.DirectoryName!, ExclusionFilters.None), file.Name);
-        InsertAfterFiles(configuration, source);
+        var file = new FileInfo(path);
+        Check(file);
+        var folder = new PhysicalFileProvider(file.DirectoryName!, ExclusionFilters.None);
+        InsertAfterFiles(configuration, new() { FileProvider = folder, Path = file.Name });
     }
 
     /// <summary>Follows symbolic links. Returns 0 for a pipe, which can be read only once.</summary>
     public static long LengthOf(string path) =>
         (File.ResolveLinkTarget(path, returnFinalTarget: true) ?? new FileInfo(path)) is FileInfo { Exists: true } file ? file.Length : 0;
 
-    /// <summary>
-    /// JSON is also HOCON, so a .json file that is a valid HOCON configuration, or has Akka.NET settings, is read as HOCON and not as
-    /// appsettings.json.
-    /// </summary>
-    public static bool IsAppSettings(string? path) =>
-        path?.EndsWith(".json", StringComparison.OrdinalIgnoreCase) == true
-        && File.Exists(path)
-        && !HoconDocument.Load(path, faults: []).Config.HasPath("akka")
-        && !new PresenceTrackerOptions { HoconFile = path }
-            .Faults()
-            .IsEmpty;
+    /// <summary>Whether a file has the format of appsettings.json. Any other is HOCON.</summary>
+    public static bool IsJson(string? path) => path?.EndsWith(".json", StringComparison.OrdinalIgnoreCase) == true;
 
     private static void InsertAfterFiles(ConfigurationManager configuration, JsonConfigurationSource file)
     {
@@ -203,6 +186,10 @@ internal static class SettingsFile
             if (!name.Equals(HostOption.Section, StringComparison.OrdinalIgnoreCase) && ResemblesSection(Spelling.Letters(name), isSection))
             {
                 yield return Spelling.Unknown(name, "a known key", HostOption.Section);
+            }
+            else if (name.Split('.')[0].Equals("akka", StringComparison.OrdinalIgnoreCase))
+            {
+                yield return new(name, SettingsReader.Hidden, "Akka.NET's settings in a HOCON file, with the extension .conf");
             }
             else if (!name.Equals(Urls, StringComparison.OrdinalIgnoreCase) && HostOption.Find(name) is { } option)
             {

@@ -4,9 +4,13 @@ namespace PresenceTracker.Configuration;
 
 /// <summary>Yields the values in a section of .NET's configuration, whose keys can have any spelling.</summary>
 /// <param name="names">The options that the section may contain.</param>
-/// <param name="unknownKeys">Receives the keys that are not options; null to add them to <paramref name="faults"/>.</param>
-internal sealed class SectionSource(OptionNames names, List<ConfigurationFault> faults, List<ConfigurationFault>? unknownKeys = null)
+internal sealed class SectionSource(OptionNames names, List<ConfigurationFault> faults)
 {
+    private const string KnownOption = "a known option";
+
+    /// <summary>What the error expects for an unknown key that resembles no option.</summary>
+    public string Expected { get; init; } = KnownOption;
+
     /// <summary>Selects the options to leave out, without checking their values.</summary>
     public Func<string, bool> Skips { get; init; } = _ => false;
 
@@ -43,7 +47,7 @@ internal sealed class SectionSource(OptionNames names, List<ConfigurationFault> 
             if (names.Find(list ?? path) is not { } key)
             {
                 if (unknown.Add(origin))
-                    (unknownKeys ?? faults).Add(Unknown(origin, list ?? path, section));
+                    faults.Add(Unknown(origin, list ?? path, section));
                 continue;
             }
 
@@ -86,5 +90,11 @@ internal sealed class SectionSource(OptionNames names, List<ConfigurationFault> 
         path.LastIndexOf(':') is > 0 and var colon && !path.AsSpan(colon + 1).ContainsAnyExceptInRange('0', '9') ? path[..colon] : null;
 
     private ConfigurationFault Unknown(string origin, string path, string section) =>
-        Spelling.Unknown(origin, "a known option", names.Nearest(path) is { } nearest ? $"{section}:{nearest}" : null);
+        names.Nearest(path) is { } nearest
+            ? Spelling.Unknown(origin, KnownOption, $"{section}:{PascalCase(nearest)}")
+            : Spelling.Unknown(origin, Expected, suggestion: null);
+
+    /// <summary>Returns <c>Gossip:FanOut</c> for <c>gossip.fan-out</c>.</summary>
+    private static string PascalCase(string name) =>
+        string.Join(':', name.Split('.').Select(part => string.Concat(part.Split('-').Select(word => char.ToUpperInvariant(word[0]) + word[1..]))));
 }

@@ -98,8 +98,10 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
         var hasOwnSection = isBound || options.HasSection;
         if (services.GetService<IConfiguration>() is { } application)
         {
-            options = hasOwnSection
-                ? DefaultSection.ApplyInMemory(isBound ? WithoutBoundDefaults(options, application) : options, application)
+            if (isBound)
+                options = WithoutBoundDefaults(options, application);
+            options = options.HasSection
+                ? DefaultSection.ApplyInMemory(options, application)
                 : DefaultSection.Apply(options, application, logger);
         }
 
@@ -134,11 +136,14 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
     // .NET's binder assigns every property, including those that have no key in the section.
     private static PresenceTrackerOptions WithoutBoundDefaults(PresenceTrackerOptions options, IConfiguration configuration)
     {
-        var names = configuration.AsEnumerable().Select(entry => ConfigurationPath.GetSectionKey(entry.Key));
-        var hasPort =
-            options.NodePort != new PresenceTrackerOptions().NodePort
-            || names.Contains(nameof(options.NodePort), StringComparer.OrdinalIgnoreCase);
-        return hasPort ? options.Unassigned(NodeSection.InMemory) : options.Unassigned(NodeSection.InMemory, NodeSection.Port);
+        var names = configuration.AsEnumerable().Select(entry => ConfigurationPath.GetSectionKey(entry.Key)).ToList();
+        var defaults = new PresenceTrackerOptions();
+        var untouched =
+            from property in typeof(PresenceTrackerOptions).GetProperties()
+            where Equals(property.GetValue(options), property.GetValue(defaults))
+            where property.Name == nameof(options.InMemory) || !names.Contains(property.Name, StringComparer.OrdinalIgnoreCase)
+            select NodeSection.Names.Find(property.Name);
+        return options.Unassigned([.. untouched.OfType<string>()]);
     }
 
     [LoggerMessage(

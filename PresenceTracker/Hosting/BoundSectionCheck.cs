@@ -10,12 +10,11 @@ namespace PresenceTracker.Hosting;
 
 /// <summary>
 /// Checks our options after the application has bound them with <c>services.Configure&lt;TOptions&gt;(section)</c>. .NET's binder reads
-/// <c>30</c> as 30 days, and silently skips a list written as text or a name with hyphens.
+/// <c>30</c> as 30 days, and silently skips a list written as text.
 /// </summary>
 /// <remarks>
-/// .NET does not reveal which section was bound, so durations and lists are looked for in all of them, and misspelled names in
-/// <c>Presence</c>. A duration is an error if the options hold .NET's reading of it and our parser (<c>TimeText</c>) disagrees. A skipped
-/// key leaves no trace in the options and may be meant for something else, so it causes only a warning.
+/// .NET does not reveal which section was bound, so all of them are searched. A duration is an error if the options hold .NET's reading of
+/// it and our parser (<c>TimeText</c>) disagrees. A skipped list leaves no trace in the options, so it causes only a warning.
 /// </remarks>
 /// <param name="services">Resolved late, because the logger factory depends on options too.</param>
 internal sealed partial class BoundSectionCheck<TOptions>(IServiceProvider services) : IValidateOptions<TOptions>
@@ -27,13 +26,6 @@ internal sealed partial class BoundSectionCheck<TOptions>(IServiceProvider servi
 
     private static readonly bool IsNodeOptions = typeof(TOptions) == typeof(PresenceTrackerOptions);
     private static readonly PropertyInfo[] Properties = IsPresenceOptions ? typeof(TOptions).GetProperties() : [];
-
-    // The names to suggest for a misspelled key. The node (PresenceTrackerOptions) also has settings that are not properties.
-    private static readonly OptionNames[] Names =
-    [
-        new(Properties.Select(property => property.Name)),
-        .. IsNodeOptions ? [NodeSection.Names] : Array.Empty<OptionNames>(),
-    ];
 
     private static readonly string Advice = IsNodeOptions ? " (AddPresenceTracker(section) accepts every format)" : "";
 
@@ -52,7 +44,7 @@ internal sealed partial class BoundSectionCheck<TOptions>(IServiceProvider servi
 
         if (Interlocked.Exchange(ref _hasWarned, 1) == 0 && services.GetService<ILogger<TOptions>>() is { } logger)
         {
-            foreach (var skipped in SkippedLists(configuration, options).Concat(MisspelledKeys(configuration)))
+            foreach (var skipped in SkippedLists(configuration, options))
             {
                 KeyNotBound(logger, typeof(TOptions).Name, skipped);
             }
@@ -86,26 +78,9 @@ internal sealed partial class BoundSectionCheck<TOptions>(IServiceProvider servi
     private static IEnumerable<ConfigurationFault> SkippedLists(IConfiguration configuration, TOptions options) =>
         from entry in configuration.AsEnumerable()
         let property = PropertyOf(ConfigurationPath.GetSectionKey(entry.Key))
+        where !DefaultSection.Name.Equals(ConfigurationPath.GetParentPath(entry.Key), StringComparison.OrdinalIgnoreCase) // We read it.
         where entry.Value is { Length: > 0 } && property?.GetValue(options) is ICollection<string> { Count: 0 }
         select new ConfigurationFault(entry.Key, SettingsReader.Hidden, $"a list, with its first element at {property!.Name}:0{Advice}");
-
-    private static IEnumerable<ConfigurationFault> MisspelledKeys(IConfiguration configuration) =>
-        from entry in SectionSource.EntriesOf(configuration.GetSection(DefaultSection.Name))
-        where entry.Value is { Length: > 0 } && Spelling.Letters(entry.Key).Length > 0 && PropertyOf(entry.Key.Split(':')[0]) is null
-        let suggestion = SuggestionFor(entry.Key)
-        where suggestion is not null
-        select new ConfigurationFault(
-            $"{DefaultSection.Name}:{entry.Key}",
-            SettingsReader.Hidden,
-            $"a property name{Spelling.Hint(suggestion)}{Advice}"
-        );
-
-    // A subsection may be what the application binds, so its keys are not treated as misspellings.
-    private static string? SuggestionFor(string path) =>
-        Names
-            .Select(names => names.Find(path))
-            .Concat(path.Contains(':', StringComparison.Ordinal) ? [] : Names.Select(names => names.Nearest(path)))
-            .FirstOrDefault(name => name is not null);
 
     [LoggerMessage(1009, LogLevel.Warning, "services.Configure<{Options}>(section) does not bind this setting: {Setting}")]
     private static partial void KeyNotBound(ILogger logger, string options, ConfigurationFault setting);

@@ -5,8 +5,7 @@ using PresenceTracker.Configuration;
 namespace PresenceTracker.Hosting;
 
 /// <summary>
-/// The <c>Presence</c> section, which configures a hosted node unless the application passes or binds a section itself. The application
-/// may use that name for its own settings, so errors stop startup only if the section is clearly meant for the node.
+/// The <c>Presence</c> section, which configures a hosted node unless the application passes another. An unknown key in it is an error.
 /// </summary>
 internal static partial class DefaultSection
 {
@@ -14,40 +13,18 @@ internal static partial class DefaultSection
 
     private const int KeysLoggedMax = 10;
 
-    // Ignoring these would leave a node outside its cluster, or a test inside one.
-    private static readonly string[] ClusterKeys = ["node-", "seeds", "discovery.", NodeSection.InMemory];
+    private const string OwnSectionAdvice =
+        "a known option. If this section belongs to your application, pass the tracker another, "
+        + "as in AddPresenceTracker(builder.Configuration.GetSection(\"PresenceNode\"))";
 
-    // Ignoring these would leave a node open, if other machines can reach it.
-    private static readonly string[] SecurityKeys = [NodeSection.Token, "tls."];
-
-    /// <summary>Returns a copy with the section's values for options not set in code, or the original if it is ignored.</summary>
+    /// <summary>Returns a copy with the section's values for options not set in code. Its errors are reported when the node starts.</summary>
     public static PresenceTrackerOptions Apply(PresenceTrackerOptions options, IConfiguration configuration, ILogger logger)
     {
         WarnOfSimilarSections(options, configuration, logger);
         var merged = options.Copy();
-        List<ConfigurationFault> unknown = [];
-        var values = new SectionSource(NodeSection.Names, merged.SectionFaults, unknown) { Skips = options.IsSetInCode }
-            .Read(configuration.GetSection(Name))
-            .FindAll(value => !value.IsBlank || EmptySecret.Matches(value));
-        NodeSection.Apply(values, merged);
-
-        // If isForNode, errors in the section stop startup later. Otherwise it may belong to the application, and is ignored if it is
-        // invalid or has unknown keys and no options. Many services have a "Token", so that key alone does not count as an option.
-        var hasOptions = values.Exists(value => value.Key != NodeSection.Token);
-        var isForNode =
-            Has(ClusterKeys) || (unknown.Count == 0 && (hasOptions || values.Count == 0)) || (Has(SecurityKeys) && IsReachable(options));
-        var errors = isForNode ? [] : merged.Faults();
-        if (!isForNode && (!errors.IsEmpty || (unknown.Count > 0 && !hasOptions)))
-        {
-            SectionIgnored(logger, Describe([.. errors, .. unknown]));
-            return options;
-        }
-
-        if (unknown.Count > 0)
-            UnknownKeysIgnored(logger, Describe(unknown), string.Join(", ", values.Select(value => value.Origin)));
+        var source = new SectionSource(NodeSection.Names, merged.SectionFaults) { Skips = options.IsSetInCode, Expected = OwnSectionAdvice };
+        NodeSection.Apply(source.Read(configuration.GetSection(Name)).FindAll(value => !value.IsBlank || EmptySecret.Matches(value)), merged);
         return merged;
-
-        bool Has(string[] prefixes) => values.Exists(value => prefixes.Any(key => value.Key.StartsWith(key, StringComparison.Ordinal)));
     }
 
     /// <summary>
@@ -75,30 +52,6 @@ internal static partial class DefaultSection
                 SimilarSectionIgnored(logger, section.Key, string.Join(", ", values.Take(KeysLoggedMax).Select(value => value.Origin)));
         }
     }
-
-    /// <summary>Whether other machines can reach the node. HOCON can override the address that it listens on.</summary>
-    private static bool IsReachable(PresenceTrackerOptions options) =>
-        options.Transport is not null
-        || !Contradictions.IsLoopback(options.NodeHost)
-        || (options.Faults().IsEmpty && !Contradictions.IsLoopback(options.Read().Config.GetString(PresenceConfig.BindHost)));
-
-    private static string Describe(List<ConfigurationFault> faults) =>
-        string.Join("; ", faults.Take(KeysLoggedMax)) + (faults.Count > KeysLoggedMax ? $"; and {faults.Count - KeysLoggedMax} more" : "");
-
-    [LoggerMessage(
-        1005,
-        LogLevel.Warning,
-        "The presence tracker ignores unknown keys in the configuration section 'Presence': {Unknown}. It uses these keys: {Used}"
-    )]
-    private static partial void UnknownKeysIgnored(ILogger logger, string unknown, string used);
-
-    [LoggerMessage(
-        1006,
-        LogLevel.Warning,
-        "The presence tracker ignores the configuration section 'Presence', which appears to belong to the application. "
-            + "To read another section instead, pass it to AddPresenceTracker. Details: {Details}"
-    )]
-    private static partial void SectionIgnored(ILogger logger, string details);
 
     [LoggerMessage(
         1120,

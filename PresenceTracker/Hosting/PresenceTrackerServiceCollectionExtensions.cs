@@ -19,8 +19,8 @@ public static class PresenceTrackerServiceCollectionExtensions
     /// calls. Options that it sets override the <c>Presence</c> configuration section.
     /// </param>
     /// <remarks>
-    /// <para>The node reads the <c>Presence</c> configuration section, unless you pass or bind a section yourself. Unknown keys in that
-    /// section cause a warning.</para>
+    /// <para>The node reads the <c>Presence</c> configuration section, unless you pass another. An unknown key in that section stops
+    /// startup.</para>
     /// <para>The node creates its own actor system, which logs through the host's logging. If the application registers an
     /// <c>ActorSystem</c> with a tracker, for example with <c>AddAkka(...)</c> and <c>.WithPresenceTracker()</c>, that tracker is used
     /// instead. The order of registration does not matter.</para>

@@ -24,32 +24,32 @@ public sealed class ConfigFileTests : IDisposable
         Assert.Equal(("key", 4056, 16), (settings.ApiKey, settings.Node.NodePort, OptionsOf(settings).Read().Settings.ShardCount));
     }
 
-    [Fact]
-    public void A_JSON_file_with_Akka_settings_is_still_read_as_HOCON()
+    [Theory]
+    [InlineData("utf-8", "settings.JSON", """{ "Presence": { "//": "Räume", "Shards": 16 } }""")]
+    [InlineData("utf-16", "settings.json", """{ "Presence": { "//": "Räume", "Shards": 16 } }""")]
+    [InlineData("utf-8", "node.conf", "presence.shards = 16 # Räume")]
+    [InlineData("utf-16", "node.conf", """{ "presence": { "shards": 16 } }""")]
+    public void A_file_with_a_byte_order_mark_is_read(string encoding, string name, string text)
     {
-        var file = _folder.Write("node.json", """{ "presence": { "shards": 16 }, "akka": { "loglevel": "ERROR" } }""");
+        var file = Path.Combine(_folder.FullName, name);
+        File.WriteAllText(file, text + "\r\n", Encoding.GetEncoding(encoding));
 
-        var read = OptionsOf(HostApplication.ReadSettings(["--config", file])).Read();
-
-        Assert.Equal((16, "ERROR"), (read.Settings.ShardCount, read.Config.GetString("akka.loglevel")));
+        Assert.Equal(16, OptionsOf(HostApplication.ReadSettings(["--config", file])).Read().Settings.ShardCount);
     }
 
-    [Theory]
-    [InlineData("settings.json", """ "Presence": { "ClusterName": "chat" } """)]
-    [InlineData("settings.json", """ "presence": { "cluster-name": "chat" }, "akka": { "loglevel": "ERROR" }, "redis": { "a": 1 } """)]
-    [InlineData("node.conf", """ "presence": { "cluster-name": "chat" } """)]
-    public async Task Logging_and_Kestrel_apply_in_a_JSON_file_that_is_also_valid_HOCON(string name, string others)
+    [Fact]
+    public async Task Logging_and_Kestrel_apply_in_a_JSON_file()
     {
         var url = $"http://127.0.0.1:{FreePorts.Take()}/";
         var json = $$"""
             {
               "Logging": { "Console": { "FormatterName": "json" }, "LogLevel": { "Chat.Rooms": "Trace" } },
               "Kestrel": { "Endpoints": { "Http": { "Url": "{{url}}" } } },
-              {{others}}
+              "Presence": { "ClusterName": "chat" }
             }
             """;
 
-        await using var host = await HostNode.StartAsync("--config", _folder.Write(name, json));
+        await using var host = await HostNode.StartAsync("--config", _folder.Write("settings.json", json));
 
         Assert.Equal(("chat", url), (host.Tracker.Settings.ClusterName, $"{host.Url}"));
         Assert.Equal("json", host.Services.GetRequiredService<IOptions<ConsoleLoggerOptions>>().Value.FormatterName);
@@ -57,20 +57,15 @@ public sealed class ConfigFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("Logging", "node.conf", "presence.cluster-name = chat\nLogging.LogLevel.Default = Debug")]
-    [InlineData("Kestrel", "node.json", "# HOCON\n{ presence { cluster-name: chat }, Kestrel { AddServerHeader: true } }")]
-    [InlineData("Loging", "node.json", """{ "Presence": { "ClusterName": "chat" }, "Loging": { "LogLevel": { "Default": "Debug" } } }""")]
-    public async Task A_section_of_ASP_NET_Core_that_cannot_apply_is_named_in_a_warning(string section, string name, string text)
+    [InlineData("node.conf", "presence.cluster-name = chat\nLogging.LogLevel.Default = Debug", "Logging: move this section")]
+    [InlineData("node.conf", """{ "Kestrel": { "AddServerHeader": true } }""", "Kestrel: move this section")]
+    [InlineData("node.json", """{ "presence": { "shards": 16 }, "akka": { "loglevel": "ERROR" } }""", "the extension .conf")]
+    [InlineData("node.json", """{ "Loging": { "LogLevel": { "Default": "Debug" } } }""", "did you mean Logging?")]
+    public void A_section_that_the_format_of_the_file_does_not_support_stops_startup(string name, string text, string error)
     {
-        using var log = new RecordingLoggerProvider("PresenceTracker.Host.StartNotice");
+        var failure = Assert.Throws<HostStartException>(() => HostApplication.ReadSettings(["--config", _folder.Write(name, text)]));
 
-        await using var host = await HostNode.StartAsync(
-            services => services.AddSingleton<ILoggerProvider>(log),
-            ["--config", _folder.Write(name, text)]
-        );
-
-        Assert.Equal("chat", host.Tracker.Settings.ClusterName);
-        Assert.StartsWith($"Ignoring the section {section} ", (await log.NextAsync()).Text, StringComparison.Ordinal);
+        Assert.Contains(error, failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -314,7 +314,7 @@ public sealed class SpellingTests : IDisposable
     [InlineData("--api-key or PRESENCE_API_KEY is empty", "PRESENCE_API_KEY=")]
     [InlineData("--api-key or PRESENCE_API_KEY is empty", "PRESENCE_API_KEY_FILE=")]
     [InlineData(
-        "Presence:hubb:TopicsMax = (hidden): expected a known option; did you mean Presence:hub.topics-max?",
+        "Presence:hubb:TopicsMax = (hidden): expected a known option; did you mean Presence:Hub:TopicsMax?",
         "Presence__hubb__TopicsMax=1"
     )]
     public void An_invalid_variable_is_rejected_with_the_cause(string cause, params string[] variables) =>
@@ -322,7 +322,7 @@ public sealed class SpellingTests : IDisposable
 
     [Theory]
     [InlineData(
-        "line 3: Presence:tokn = (hidden): expected a known option; did you mean Presence:token?",
+        "line 3: Presence:tokn = (hidden): expected a known option; did you mean Presence:Token?",
         "{ \"Presence\": {\n\"shards\": 4,\n\"tokn\": \"x\" } }"
     )]
     [InlineData("line 2: Presense = (hidden): expected a known key; did you mean Presence?", "{\n\"Presense\": { \"token\": \"x\" } }")]

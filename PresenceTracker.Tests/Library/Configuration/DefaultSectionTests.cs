@@ -68,21 +68,20 @@ public sealed class DefaultSectionTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(""" "Timeout": 30, "Url": "https://status.example" """, "Presence:Timeout")]
-    [InlineData(""" "Url": "https://status.example", "Token": "the secret of another service" """, "Presence:Url")]
-    [InlineData(""" "Enabled": true, "ClusterName": "blue", "LeaveGrace": 30 """, "presence.leave-grace = 30")]
+    [InlineData(""" "Seed": "127.0.0.1:1" """, "did you mean Presence:Seeds?")]
+    [InlineData(""" "Seed": ["127.0.0.1:1"] """, "did you mean Presence:Seeds?")]
+    [InlineData(""" "InMemory": true, "Limits": { "Mta": "2 KiB" } """, "did you mean Presence:Limits:Meta?")]
+    [InlineData(""" "Url": "the secret of another service" """, "AddPresenceTracker(builder.Configuration.GetSection(")]
     [InlineData(""" "Token": "" """, "Presence:Token = empty")]
-    [InlineData(""" "Token": "abc" """, "presence.token = (hidden)")]
-    public void An_unrelated_section_is_ignored_with_a_warning(string members, string detail)
+    [InlineData(""" "Token": "secret" """, "presence.token = (hidden)")]
+    public async Task An_unknown_key_or_a_lone_invalid_token_stops_startup(string members, string detail)
     {
         var host = Build(members, services => services.AddPresenceTracker(options => options.NodePort = 0));
 
-        var settings = TrackerOf(host).Settings;
+        var failure = await Assert.ThrowsAsync<PresenceConfigurationException>(() => host.StartAsync());
 
-        Assert.Equal(("presence", null), (settings.ClusterName, settings.Token));
-        Assert.Contains("ignores the configuration section 'Presence'", Assert.Single(Warnings), StringComparison.Ordinal);
-        Assert.Contains(detail, Assert.Single(Warnings), StringComparison.Ordinal);
-        Assert.DoesNotContain("secret of", Assert.Single(Warnings), StringComparison.Ordinal);
+        Assert.Contains(detail, failure.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret of", failure.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -104,19 +103,10 @@ public sealed class DefaultSectionTests : IAsyncLifetime
         Assert.All(Warnings, warning => Assert.Matches($"^(?!.*secret).*'{key.Split(':')[0]}'.* to 'Presence'", warning));
     }
 
-    [Fact]
-    public void Unknown_keys_beside_valid_options_cause_a_warning()
-    {
-        var host = Build(""" "InMemory": true, "ClusterName": "blue", "Sedes": "127.0.0.1:1" """);
-
-        Assert.Equal("blue", TrackerOf(host).Settings.ClusterName);
-        Assert.Contains("did you mean Presence:seeds?", Assert.Single(Warnings), StringComparison.Ordinal);
-    }
-
     [Theory]
     [InlineData(""" "NodePort": "high" """, "Presence:NodePort = high")]
     [InlineData(""" "NodePort": 0, "Token": "" """, "Presence:Token = empty")]
-    [InlineData(""" "NodePort": 0, "ApiKey": "key", "LeaveGrace": 30 """, "presence.leave-grace = 30")]
+    [InlineData(""" "NodePort": 0, "LeaveGrace": 30 """, "presence.leave-grace = 30")]
     [InlineData(""" "NodePort": 0, "InMemory": "maybe" """, "Presence:InMemory = maybe")]
     public async Task An_invalid_value_stops_startup_with_one_line(string members, string error)
     {
@@ -127,34 +117,13 @@ public sealed class DefaultSectionTests : IAsyncLifetime
         Assert.Contains(error, Assert.Single($"{failure}".Split('\n')), StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("0.0.0.0", null)]
-    [InlineData("127.0.0.1", "akka.remote.dot-netty.tcp.hostname = 0.0.0.0")]
-    public void A_node_that_other_machines_can_reach_never_ignores_the_token(string nodeHost, string? hocon)
-    {
-        var valid = Build(""" "ApiKey": "key", "Token": "sixteen bytes and more" """, Exposed);
-        var empty = Build(""" "ApiKey": "key", "Token": "" """, Exposed);
-
-        Assert.NotNull(TrackerOf(valid).Settings.Token);
-        Assert.Throws<PresenceConfigurationException>(() => TrackerOf(empty));
-
-        void Exposed(IServiceCollection services) =>
-            services.AddPresenceTracker(options =>
-                (options.NodeHost, options.NodePublicHost, options.NodePort, options.Hocon) = (nodeHost, "127.0.0.1", 0, hocon)
-            );
-    }
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_section_that_the_application_passes_or_binds_replaces_all_of_the_default_except_InMemory(bool isBound)
+    [Fact]
+    public void A_section_that_the_application_passes_replaces_all_of_the_default_except_InMemory()
     {
         var other = new ConfigurationBuilder().AddInMemoryCollection([new("Node:Seeds:0", "127.0.0.1:1")]).Build().GetSection("Node");
         var host = Build(""" "ClusterName": "blue", "Enabled": true, "InMemory": true """, services =>
-        {
-            services.AddSignalR().AddPresence();
-            _ = isBound ? services.Configure<PresenceTrackerOptions>(other) : services.AddPresenceTracker(other);
-        });
+            services.AddPresenceTracker(other).AddSignalR().AddPresence()
+        );
 
         Assert.Equal(("presence", "local:1"), (TrackerOf(host).Settings.ClusterName, TrackerOf(host).Self.Address));
         Assert.Empty(Warnings);

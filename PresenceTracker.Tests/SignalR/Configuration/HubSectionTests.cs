@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Hubs;
 
@@ -11,19 +10,16 @@ public sealed class HubSectionTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_section_sets_what_code_does_not_and_only_a_typo_causes_a_warning(bool isSectionPassed)
+    public async Task The_section_sets_what_code_does_not(bool isSectionPassed)
     {
-        var log = new RecordingLoggerProvider("PresenceTracker");
         var builder = NewBuilder(
             "TopicsMax=7",
             "KeysMax=7",
             "CallsBurst=7",
             "update-interval=2 s",
             "ALLOW_ANONYMOUS=off",
-            "KeysPerTopicMax=3",
-            "TopicMax=1"
+            "KeysPerTopicMax=3"
         );
-        builder.Logging.AddProvider(log);
         if (isSectionPassed)
             builder.Services.AddPresenceTracker(builder.Configuration.GetSection("Presence"));
         builder.Services.Configure<PresenceHubOptions>(options => options.KeysMax = 8);
@@ -37,8 +33,6 @@ public sealed class HubSectionTests
             (7, 8, 9, 2, false, 3),
             (hub.TopicsMax, hub.KeysMax, hub.CallsBurst, hub.UpdateInterval.Seconds, hub.AllowAnonymous, hub.KeysPerTopicMax)
         );
-        var warning = Assert.Single(log.Entries, entry => entry.Text.Contains("Presence:Hub", StringComparison.Ordinal));
-        Assert.Contains("did you mean Presence:Hub:TopicsMax?", warning.Text, StringComparison.Ordinal);
         await host.StopAsync().InTime();
     }
 
@@ -46,7 +40,8 @@ public sealed class HubSectionTests
     [InlineData("UpdateInterval=100", "Presence:Hub:UpdateInterval")]
     [InlineData("TopicsMax=many", "Presence:Hub:TopicsMax")]
     [InlineData("TopicsMax=0", "TopicsMax must be at least 1")]
-    public void An_invalid_value_stops_startup(string setting, string expected)
+    [InlineData("TopicMax=1", "did you mean Presence:Hub:TopicsMax?")]
+    public void An_invalid_value_or_an_unknown_key_stops_startup(string setting, string expected)
     {
         var builder = NewBuilder(setting);
         builder.Services.AddSignalR().AddPresenceBackplane();
