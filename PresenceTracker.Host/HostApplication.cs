@@ -82,6 +82,9 @@ internal static partial class HostApplication
                     .WithExposedHeaders("X-Total-Count", "X-Has-More")
             )
         );
+
+        // The Brotli decoder reports a corrupt body as InvalidOperationException, which would count as a server error.
+        builder.Services.AddRequestDecompression(decompression => decompression.DecompressionProviders.Remove("br"));
         ClientScripts.AddTo(builder.Services);
         builder.Services.AddHostedService<StartNotice>().AddHostedService<SecretFiles>();
         if (settings.Tokens is { } tokens)
@@ -176,6 +179,7 @@ internal static partial class HostApplication
         app.UseCors().UseMiddleware<OriginMiddleware>().UseMiddleware<PageCredentialMiddleware>();
         if (settings.Tokens is not null)
             app.UseAuthentication().UseMiddleware<TokenGate>();
+        app.UseRequestDecompression();
         app.MapPresenceApi();
 
         // The admin page's static files are public. The requests with which it loads its data need the API key.

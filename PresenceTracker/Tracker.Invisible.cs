@@ -131,7 +131,7 @@ public sealed partial class Tracker
             owner,
             meta,
             leaveGrace,
-            orUpdate: true,
+            orUpdate: !request.KeepsMeta,
             cancellationToken,
             request.IsInvisible,
             request.Attempt,

@@ -14,11 +14,9 @@ public sealed partial class Tracker
 
     /// <summary>Serializes a value with this tracker's JSON options, for example for a <see cref="TrackRequest"/> or an enricher.</summary>
     /// <exception cref="InvalidMetaException">The value does not serialize to a JSON object that is a valid meta.</exception>
-    public Meta CreateMeta<TMeta>(TMeta meta) =>
-        WithJsonOptions(Metas.From(meta, JsonSerializerOptions, nameof(meta)));
+    public Meta CreateMeta<TMeta>(TMeta meta) => WithJsonOptions(Metas.From(meta, JsonSerializerOptions, nameof(meta)));
 
-    internal byte[] SerializePayload<TPayload>(TPayload payload) =>
-        MessageCheck.Serialize(payload, JsonSerializerOptions);
+    internal byte[] SerializePayload<TPayload>(TPayload payload) => MessageCheck.Serialize(payload, JsonSerializerOptions);
 
     /// <summary>Returns the same JSON as a meta that deserializes with this tracker's options.</summary>
     internal Meta WithJsonOptions(Meta meta) => meta.WithJsonOptions(_runtime.Json?.Options);

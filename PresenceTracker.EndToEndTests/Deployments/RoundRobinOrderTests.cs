@@ -92,7 +92,7 @@ public sealed class RoundRobinOrderTests(ITestOutputHelper output)
             using var response = await (
                 kind switch
                 {
-                    BackendRequestKind.Put => backend.PutAsync($"{path}&lease={seconds}s{(isInvisible ? "&invisible=true" : "")}", body),
+                    BackendRequestKind.Put => backend.PutAsync($"{path}&lease={seconds}s&invisible={isInvisible}", body),
                     BackendRequestKind.Delete => backend.DeleteAsync(path),
                     BackendRequestKind.RemoveByKey => backend.DeleteAsync($"api/presences?key={key}"),
                     _ => backend.DeleteAsync($"api/presences?owner={key}"),

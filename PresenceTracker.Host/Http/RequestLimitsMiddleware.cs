@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using PresenceTracker.Host.Tokens;
+using PresenceTracker.SignalR.Http;
 
 namespace PresenceTracker.Host.Http;
 
@@ -22,6 +23,9 @@ internal sealed class RequestLimitsMiddleware(RequestDelegate next)
         kestrel.Limits.MaxRequestHeadersTotalSize = KestrelBytesMax;
         kestrel.Limits.MaxRequestHeaderCount = KestrelHeadersMax;
         kestrel.Limits.Http2.MaxRequestHeaderFieldSize = HeaderBytesMax + TokenValidator.TokenLengthMax;
+
+        // The decompression middleware applies this limit too. It is above that of a bulk request, whose error names the limit.
+        kestrel.Limits.MaxRequestBodySize = BulkText.Limit.BytesMax + KestrelBytesMax;
     }
 
     public Task InvokeAsync(HttpContext context)

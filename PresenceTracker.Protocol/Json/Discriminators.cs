@@ -12,7 +12,9 @@ namespace PresenceTracker;
 internal static class Discriminators
 {
     public static byte[] Serialize<T>(T value, JsonSerializerOptions options) =>
-        ListingBase<T>.Type is { } polymorphic && value?.GetType() == typeof(T) && options.GetTypeInfo(typeof(T)).Kind != JsonTypeInfoKind.None
+        ListingBase<T>.Type is { } polymorphic
+        && value?.GetType() == typeof(T)
+        && options.GetTypeInfo(typeof(T)).Kind != JsonTypeInfoKind.None
             ? JsonSerializer.SerializeToUtf8Bytes(value, polymorphic, options)
             : JsonSerializer.SerializeToUtf8Bytes(value, options);
 

@@ -50,8 +50,7 @@ internal static class PublicFields
             return;
 
         // A property that differs only in case, such as Level beside level, exposes the same value.
-        var name =
-            field.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name
+        var name = field.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name
             ?? type.Options.PropertyNamingPolicy?.ConvertName(field.Name)
             ?? field.Name;
         var property = type.Properties.FirstOrDefault(property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));

@@ -16,6 +16,12 @@ public sealed class PresenceApiOptions
     public string? PreviousApiKey { get; set; }
 
     /// <summary>
+    /// The names of query parameters that your own middleware reads, ignoring case. A write with any other parameter that its route does
+    /// not have returns 400, except for <c>access_token</c>, <c>apikey</c> and <c>_</c>. Default: empty.
+    /// </summary>
+    public ICollection<string> AllowedQueryParameters { get; } = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>
     /// The most server-sent event streams that can be open at a time. Further clients are asked to retry later. At least 1. Default:
     /// 16,384.
     /// </summary>

@@ -33,12 +33,12 @@ public static class PresenceApiEndpoints
 
         // A group of its own, because the application can add routes to the one that is returned.
         var api = group.MapGroup("").WithMetadata(PathNamesPolicy.Metadata);
-        MapClientRoutes(IgnoredInputFilter.AddTo(api.MapGroup("")));
+        MapClientRoutes(UnknownInputFilter.AddTo(api.MapGroup("")));
         var withKey = api.MapGroup("")
             .AddEndpointFilter(ApiFilters.RequireApiKey)
             .AddEndpointFilter(ApiFilters.RejectWhileWaitingForPeers)
             .AddEndpointFilter(ApiFilters.CheckCallerAsync);
-        MapBackendRoutes(IgnoredInputFilter.AddTo(withKey).ProducesProblem(StatusCodes.Status401Unauthorized));
+        MapBackendRoutes(UnknownInputFilter.AddTo(withKey).ProducesProblem(StatusCodes.Status401Unauthorized));
         return group;
     }
 
@@ -51,15 +51,18 @@ public static class PresenceApiEndpoints
             .WithName(namePrefix + "FindPresences")
             .WithSummary("Finds presences by any combination of key, owner and topic. Each result includes its owner and node.");
         api.MapDelete("presences", OperatorEndpoints.EndAsync)
+            .AddEndpointFilter(UnknownInputFilter.RejectBodyAsync)
             .WithName(namePrefix + "EndPresences")
             .WithSummary("Ends the presences of a key or an owner, optionally in one topic, and optionally closes their connections.");
         api.MapGet("bans", BanEndpoints.List)
             .WithName(namePrefix + "ListBans")
             .WithSummary("Lists up to 1,000 active bans, optionally only those of one key.");
         api.MapPut("bans", BanEndpoints.BanAsync)
+            .AddEndpointFilter(UnknownInputFilter.RejectBodyAsync)
             .WithName(namePrefix + "Ban")
             .WithSummary("Bans a key for a number of seconds, from one topic or from all, and disconnects it.");
         api.MapDelete("bans", BanEndpoints.UnbanAsync)
+            .AddEndpointFilter(UnknownInputFilter.RejectBodyAsync)
             .WithName(namePrefix + "Unban")
             .WithSummary("Lifts a key's ban from the given topic. If no topic is given, lifts the ban that covers all topics.");
         return api;
@@ -125,7 +128,10 @@ public static class PresenceApiEndpoints
             .WithSummary("Tracks a key in a topic for the duration of a lease, or renews the lease. The body is the meta, a JSON object.")
             .Accepts<JsonObject>(isOptional: true, "application/json", RequestBody.AnyContentType)
             .ProducesProblem(StatusCodes.Status413PayloadTooLarge);
+
+        // A lease can be ended with the URL that tracked it.
         api.MapDelete("topics/{topic}/presences/{key}", LeaseEndpoints.UntrackAsync)
+            .WithMetadata(new ToleratedParameters("lease", "invisible"))
             .WithName("UntrackPresence")
             .WithSummary("Removes a key's presence from a topic. Only the presence that was tracked with the same 'owner' is removed.")
             .ProducesProblem(StatusCodes.Status404NotFound)

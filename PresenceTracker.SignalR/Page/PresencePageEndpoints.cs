@@ -35,7 +35,7 @@ public static class PresencePageEndpoints
             .AddEndpointFilter(ApiFilters.ReportProblemsAsync)
             .AddEndpointFilter(ApiFilters.RejectExpiredToken)
             .AddEndpointFilter(access);
-        IgnoredInputFilter.AddTo(data);
+        UnknownInputFilter.AddTo(data);
         data.MapGet("topics", TopicListEndpoint.GetAsync).AddEndpointFilter(ApiFilters.RequireReady).WithName($"{pattern} ListTopics");
         data.MapGet("nodes", NodeEndpoints.GetAsync).WithName($"{pattern} ListNodes");
         var operators = PresenceApiEndpoints.MapOperatorRoutes(data, namePrefix: $"{pattern} ");

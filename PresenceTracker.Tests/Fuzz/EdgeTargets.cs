@@ -1,4 +1,3 @@
-using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
@@ -19,7 +18,8 @@ internal sealed class EdgeTargets
     private const int RequestLineBytesMax = 8 * 1024;
 
     // The most that is in memory for one request: its request line, 32 KiB of headers, and one line of the body.
-    private const int RequestBytesMax = RequestLineBytesMax + (32 * 1024) + JsonItems.ItemBytesMax;
+    private const int ItemBytesMax = 16 * 1024;
+    private const int RequestBytesMax = RequestLineBytesMax + (32 * 1024) + ItemBytesMax;
 
     // SignalR's default message size limit.
     private const int HubMessageBytesMax = 32 * 1024;
@@ -164,7 +164,6 @@ internal sealed class EdgeTargets
             new("meta", 2 * RequestBytesMax, prng => Mutated(prng, Json, JsonBytes, WireLimits.MetaBytesMax), DecodeMeta),
             new("hub's meta", 2 * HubMessageBytesMax, prng => Mutated(prng, Json, JsonBytes, HubMessageBytesMax), DecodeHubMeta),
             new("JSON lines", 2 * RequestBytesMax, Lines, DecodeLines),
-            new("JSON line", 2 * RequestBytesMax, prng => Mutated(prng, Json, JsonBytes, JsonItems.ItemBytesMax), DecodeLine),
             new("name in a path", 2 * RequestBytesMax, prng => Mutated(prng, Paths, PathBytes, RequestLineBytesMax), DecodeName),
             new("path", AspNetBytes + (2 * RequestBytesMax), prng => Mutated(prng, Paths, PathBytes, RequestLineBytesMax), DecodePath),
             new(
@@ -214,7 +213,7 @@ internal sealed class EdgeTargets
         List<byte> body = [];
         for (var lines = prng.Next(4); lines >= 0; lines--)
         {
-            body.AddRange(Mutated(prng, Json, JsonBytes, JsonItems.ItemBytesMax / 4));
+            body.AddRange(Mutated(prng, Json, JsonBytes, ItemBytesMax / 4));
             body.AddRange(
                 prng.Next(3) switch
                 {
@@ -225,7 +224,7 @@ internal sealed class EdgeTargets
             );
         }
 
-        return [.. body.Take(JsonItems.ItemBytesMax)];
+        return [.. body.Take(ItemBytesMax)];
     }
 
     private static void DecodeBeacon(byte[] bytes)
@@ -290,27 +289,22 @@ internal sealed class EdgeTargets
     private static async Task<List<int>> ReadItemsAsync(byte[] bytes)
     {
         List<int> lines = [];
-        var body = PipeReader.Create(
-            new MemoryStream(bytes),
-            new StreamPipeReaderOptions(bufferSize: 1 + (bytes.Length / 3), minimumReadSize: 1)
-        );
+        using var body = new MemoryStream(bytes);
         try
         {
             await foreach (var item in JsonItems.ReadAsync(body, CancellationToken.None))
             {
                 lines.Add(item.Line);
+                FuzzRun.AcceptOrReject<PresenceException>(() => PresenceLine.Parse(item.Value, LeaseOf30s, Settings));
             }
         }
-        catch (Exception refused) when (refused is BadHttpRequestException or PresenceException)
+        catch (Exception refused) when (JsonItems.IsBodyError(refused))
         {
             // These are the expected rejections.
         }
 
         return lines;
     }
-
-    private static void DecodeLine(byte[] bytes) =>
-        FuzzRun.AcceptOrReject<PresenceException>(() => PresenceLine.Parse(bytes, LeaseOf30s, Settings));
 
     private static void DecodeName(byte[] bytes) => PathName.TryParse(Encoding.Latin1.GetString(bytes), out _);
 

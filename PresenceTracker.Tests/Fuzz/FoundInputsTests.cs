@@ -17,13 +17,15 @@ public sealed class FoundInputsTests
         );
 
     [Fact]
-    public void An_error_message_does_not_repeat_a_long_invalid_token()
+    public async Task An_error_message_does_not_repeat_a_long_invalid_token()
     {
         var word = new string('t', 4_000);
         Assert.Null(Meta.TryParse($$"""{"a":{{word}}}""", out var fault));
         Assert.Equal("it is not valid JSON of at most 32 levels: at byte 6 of line 0 (zero-based)", fault);
 
-        Assert.Equal("not valid JSON at byte 20", ErrorOf($$"""{"topic":"t","key":{{word}}}"""));
+        using var body = new MemoryStream(Encoding.UTF8.GetBytes($$"""{"topic":"t","key":{{word}}}"""));
+        var malformed = await Assert.ThrowsAnyAsync<PresenceException>(async () => await JsonItems.ReadAsync(body, default).CountAsync());
+        Assert.Equal("Line 1 is not valid JSON. Send an array, or one object per line.", malformed.Message);
         Assert.Equal("Unknown member. Expected topic, key and meta.", ErrorOf($$"""{"{{word}}":1}"""));
     }
 
@@ -62,6 +64,6 @@ public sealed class FoundInputsTests
     private static string ErrorOf(string line)
     {
         var (owner, settings) = (Owner.Lease(TimeSpan.FromSeconds(30)), new PresenceTrackerOptions().Read().Settings);
-        return Assert.ThrowsAny<PresenceException>(() => PresenceLine.Parse(Encoding.UTF8.GetBytes(line), owner, settings)).Message;
+        return Assert.ThrowsAny<PresenceException>(() => PresenceLine.Parse(JsonElement.Parse(line), owner, settings)).Message;
     }
 }

@@ -84,7 +84,7 @@ public sealed class LeaseHttpTests : LeaseClusterTest
     {
         await Time.AdvanceAsync(TimeSpan.FromMilliseconds(1));
         var began = Time.GetElapsedTime(0);
-        await Time.RunAsync(server.PutAsync(Room, key, meta, isInvisible ? "?lease=1h&invisible=true" : "?lease=1h"));
+        await Time.RunAsync(server.PutAsync(Room, key, meta, $"?lease=1h&invisible={isInvisible}"));
         return new RecordedCall($"PUT {meta}", began, Time.GetElapsedTime(0))
         {
             IsListed = true,

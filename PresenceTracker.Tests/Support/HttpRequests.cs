@@ -5,6 +5,17 @@ namespace PresenceTracker.Tests.Support;
 /// <summary>Sends HTTP requests that <see cref="HttpClient"/> would normalize or reject.</summary>
 internal static class RawHttp
 {
+    /// <summary>A bulk body of long strings, which the server skips quickly.</summary>
+    public static byte[] InvalidItems(int bytes)
+    {
+        var body = new byte[bytes];
+        body.AsSpan().Fill((byte)'x');
+        for (var start = 0; start + 10_000 <= bytes; start += 10_000)
+            body[start] = body[start + 9_999] = (byte)'"';
+        body[bytes - (bytes % 10_000 is 0 ? 10_000 : bytes % 10_000)] = (byte)'"';
+        return body;
+    }
+
     /// <summary>Sends one request on a new connection.</summary>
     /// <returns>The complete response, including the status line and headers.</returns>
     public static Task<string> SendAsync(Uri url, string method, string target, string body = "", params string[] headers) =>

@@ -64,6 +64,7 @@ internal sealed class HubApp : WebServer
             });
         var api = new LazyPresenceApi();
         builder.Services.AddSingleton(api).AddSingleton<IStartupFilter>(api).AddPresenceApi();
+        builder.Services.Configure<PresenceApiOptions>(options => options.AllowedQueryParameters.Add("user"));
         if (authorizer is not null)
             builder.Services.AddSingleton(authorizer);
         add?.Invoke(builder.Services);

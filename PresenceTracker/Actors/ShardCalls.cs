@@ -30,7 +30,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
             runtime.Refs.Next(),
             request.Meta,
             request.LeaveGrace!.Value,
-            orUpdate,
+            orUpdate && !request.KeepsMeta,
             (request.Owner as Owner.LeaseOwner)?.Duration ?? TimeSpan.Zero,
             runtime.Clock.GetUtcNow().ToUnixTimeSeconds(),
             (request.Owner as Owner.ActorOwner)?.Ref

@@ -96,5 +96,8 @@ internal sealed class SectionSource(OptionNames names, List<ConfigurationFault> 
 
     /// <summary>Returns <c>Gossip:FanOut</c> for <c>gossip.fan-out</c>.</summary>
     private static string PascalCase(string name) =>
-        string.Join(':', name.Split('.').Select(part => string.Concat(part.Split('-').Select(word => char.ToUpperInvariant(word[0]) + word[1..]))));
+        string.Join(
+            ':',
+            name.Split('.').Select(part => string.Concat(part.Split('-').Select(word => char.ToUpperInvariant(word[0]) + word[1..])))
+        );
 }

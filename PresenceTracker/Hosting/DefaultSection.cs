@@ -22,8 +22,15 @@ internal static partial class DefaultSection
     {
         WarnOfSimilarSections(options, configuration, logger);
         var merged = options.Copy();
-        var source = new SectionSource(NodeSection.Names, merged.SectionFaults) { Skips = options.IsSetInCode, Expected = OwnSectionAdvice };
-        NodeSection.Apply(source.Read(configuration.GetSection(Name)).FindAll(value => !value.IsBlank || EmptySecret.Matches(value)), merged);
+        var source = new SectionSource(NodeSection.Names, merged.SectionFaults)
+        {
+            Skips = options.IsSetInCode,
+            Expected = OwnSectionAdvice,
+        };
+        NodeSection.Apply(
+            source.Read(configuration.GetSection(Name)).FindAll(value => !value.IsBlank || EmptySecret.Matches(value)),
+            merged
+        );
         return merged;
     }
 

@@ -123,12 +123,7 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         TMeta meta,
         CancellationToken cancellationToken = default
     ) =>
-        await TrackOrUpdateAsync(
-                topic,
-                key,
-                Metas.From(meta, PresenceJsonSetup.Of(_system)?.Options, nameof(meta)),
-                cancellationToken
-            )
+        await TrackOrUpdateAsync(topic, key, Metas.From(meta, PresenceJsonSetup.Of(_system)?.Options, nameof(meta)), cancellationToken)
             .ConfigureAwait(false);
 
     /// <summary>Immediately removes a presence that this program tracked.</summary>

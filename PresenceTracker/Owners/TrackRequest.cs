@@ -15,6 +15,9 @@ public sealed record TrackRequest(string Topic, string Key, Owner Owner, Meta Me
     /// </summary>
     public bool? IsInvisible { get; init; }
 
+    /// <summary>Whether an existing presence keeps its meta, even in a call that tracks or updates.</summary>
+    internal bool KeepsMeta { get; init; }
+
     /// <summary>Which connection of a client with an ID tracks the presence. If the owner has a login, its value is used instead.</summary>
     internal ClientAttempt Attempt { get; init; }
 

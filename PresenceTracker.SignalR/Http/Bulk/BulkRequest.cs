@@ -3,7 +3,7 @@ using PresenceTracker.Owners;
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>Tracks the presences in a request's body, in batches as its JSON objects arrive. Invalid ones are skipped.</summary>
-internal sealed class BulkRequest(ApiRequest request, Owner owner, bool isInvisible)
+internal sealed class BulkRequest(ApiRequest request, Owner owner, bool? isInvisible)
 {
     private const int BatchMax = 1_000;
 
@@ -16,21 +16,16 @@ internal sealed class BulkRequest(ApiRequest request, Owner owner, bool isInvisi
     {
         try
         {
-            var body = await BodyText.OpenAsync(request.Context, JsonItems.Limit).ConfigureAwait(false);
-            await foreach (var item in JsonItems.ReadAsync(body, request.Aborted).ConfigureAwait(false))
+            await foreach (var item in JsonItems.ReadAsync(request.Context.Request.Body, request.Aborted).ConfigureAwait(false))
             {
-                if (item.Error is null)
-                    await AddIfAllowedAsync(item).ConfigureAwait(false);
-                else
-                    Outcome.Fail(item.Line, Refusal.Invalid(item.Error));
-
+                await AddIfAllowedAsync(item).ConfigureAwait(false);
                 if (_batch.Count == BatchMax)
                     await TrackBatchAsync(request.Aborted).ConfigureAwait(false);
             }
         }
         catch (Exception failure) when (_batch.Count > 0 && JsonItems.IsBodyError(failure))
         {
-            // The items before the error are valid, so track them.
+            // The items that were read before the error are valid, so track them.
             await TrackBatchAsync(CancellationToken.None).ConfigureAwait(false);
             throw;
         }
@@ -44,20 +39,16 @@ internal sealed class BulkRequest(ApiRequest request, Owner owner, bool isInvisi
 
     private async ValueTask AddIfAllowedAsync(JsonItem item)
     {
-        var (tracker, policy, aborted) = (request.Tracker, request.Policy, request.Aborted);
+        var tracker = request.Tracker;
         try
         {
-            var track = PresenceLine.Parse(item.Utf8, owner, tracker.Settings);
-            var (topic, key) = (track.Topic, track.Key);
-            Bans.Check(tracker, topic, key);
-            var caller = request.Caller;
-            var meta = await policy.StampMetaAsync(caller, topic, key, track.Meta, aborted).ConfigureAwait(false);
-            var isHidden = isInvisible || await policy.IsInvisibleAsync(caller, topic, key, aborted).ConfigureAwait(false);
+            var named = PresenceLine.Parse(item.Value, owner, tracker.Settings) with { IsInvisible = isInvisible };
+            var track = await LeaseEndpoints.ApplyPolicyAsync(named, request).ConfigureAwait(false);
 
             // Validate here, because one oversized meta would make the tracker reject the whole batch.
-            tracker.Settings.CheckMeta(meta);
+            tracker.Settings.CheckMeta(track.Meta);
             if (await LeaseEndpoints.HasRoomForAsync(track, tracker).ConfigureAwait(false))
-                _batch.Add(track with { Meta = meta, IsInvisible = isHidden, CanFailOver = true });
+                _batch.Add(track);
             else
                 _lackedRoom = true;
         }

@@ -11,26 +11,13 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
 {
     private const int NameCharactersMax = 100;
 
-    // The 32 levels of a meta, plus the enclosing object.
-    private static readonly JsonDocumentOptions Options = new()
-    {
-        MaxDepth = 33,
-        AllowDuplicateProperties = false,
-        AllowTrailingCommas = true,
-    };
-
     /// <summary>Converts the item to a request, and validates it against the tracker's limits.</summary>
     /// <exception cref="PresenceException">The item is invalid, or exceeds a limit.</exception>
-    public static TrackRequest Parse(ReadOnlyMemory<byte> item, Owner owner, PresenceSettings settings)
+    public static TrackRequest Parse(JsonElement item, Owner owner, PresenceSettings settings)
     {
         try
         {
-            using var document = JsonDocument.Parse(item, Options);
-            return From(document.RootElement, owner, settings);
-        }
-        catch (JsonException malformed)
-        {
-            throw Invalid(JsonItems.DescribeError(malformed));
+            return From(item, owner, settings);
         }
         catch (InvalidOperationException malformed)
         {
@@ -61,10 +48,7 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
                     key = TextOf(member);
                     break;
                 case "META" when meta is null:
-                    meta =
-                        member.Value.ValueKind == JsonValueKind.Null
-                            ? Protocol.Presences.Meta.Empty
-                            : Metas.Parse(JsonMarshal.GetRawUtf8Value(member.Value));
+                    meta = member.Value.ValueKind == JsonValueKind.Null ? null : Metas.Parse(JsonMarshal.GetRawUtf8Value(member.Value));
                     break;
                 case "INVISIBLE":
                     throw Invalid("The member invisible is not supported. Use the query parameter invisible=true instead.");
@@ -80,9 +64,9 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
         // Validate here, because one invalid item would make the tracker reject the whole batch.
         settings.CheckTopic(topic ?? throw Invalid("The member topic is missing."));
         settings.CheckKey(key ?? throw Invalid("The member key is missing."));
-        meta ??= Protocol.Presences.Meta.Empty;
-        settings.CheckMeta(meta);
-        return new TrackRequest(topic, key, owner, meta);
+        var track = new TrackRequest(topic, key, owner, meta ?? Protocol.Presences.Meta.Empty) { KeepsMeta = meta is null };
+        settings.CheckMeta(track.Meta);
+        return track;
     }
 
     private static string TextOf(JsonProperty member) =>

@@ -14,8 +14,8 @@ internal static class BulkEndpoint
     {
         await request.WaitForBansAsync().ConfigureAwait(false);
         var leaseOwner = QueryParameters.ParseLease(lease, owner);
-        var bulk = new BulkRequest(request, leaseOwner, QueryParameters.IsSet(invisible, "invisible"));
-        RequestBody.Limit(request.Context, JsonItems.Limit);
+        var bulk = new BulkRequest(request, leaseOwner, QueryParameters.ParseFlag(invisible, "invisible"));
+        RequestBody.Limit(request.Context, BulkText.Limit);
         var outcome = bulk.Outcome;
         try
         {

@@ -17,21 +17,27 @@ internal static class LeaseEndpoints
     )
     {
         var leaseOwner = QueryParameters.ParseLease(lease, owner);
+        var isInvisible = QueryParameters.ParseFlag(invisible, "invisible");
         var limit = new BodyLimit("meta", request.Tracker.Settings.MetaBytesMax, "presence.limits.meta");
         var body = await RequestBody.ReadTextAsync(request.Context, limit).ConfigureAwait(false);
         var meta = body.Length > 0 ? Metas.Parse(body) : Meta.Empty;
+        var named = new TrackRequest(topic.Value, key.Value, leaseOwner, meta) { IsInvisible = isInvisible, KeepsMeta = body is [] };
         await request.WaitForBansAsync().ConfigureAwait(false);
-        Bans.Check(request.Tracker, topic.Value, key.Value);
-        var (caller, aborted) = (request.Caller, request.Aborted);
-        meta = await request.Policy.StampMetaAsync(caller, topic.Value, key.Value, meta, aborted).ConfigureAwait(false);
-        var isInvisible =
-            QueryParameters.IsSet(invisible, "invisible")
-            || await request.Policy.IsInvisibleAsync(caller, topic.Value, key.Value, aborted).ConfigureAwait(false);
-        var track = new TrackRequest(topic.Value, key.Value, leaseOwner, meta) { IsInvisible = isInvisible, CanFailOver = true };
+        var track = await ApplyPolicyAsync(named, request).ConfigureAwait(false);
         if (!await HasRoomForAsync(track, request.Tracker).ConfigureAwait(false))
             Refusal.Full.Throw();
-        var result = await request.Tracker.TrackOrUpdateAsync(track, aborted).ConfigureAwait(false);
+        var result = await request.Tracker.TrackOrUpdateAsync(track, request.Aborted).ConfigureAwait(false);
         return TypedResults.Ok(new TrackedRef(result.Ref!));
+    }
+
+    /// <summary>Checks the bans, and lets the authorizer stamp the meta and hide the presence. It never reveals a hidden one.</summary>
+    public static async ValueTask<TrackRequest> ApplyPolicyAsync(TrackRequest track, ApiRequest request)
+    {
+        var (topic, key, caller, aborted) = (track.Topic, track.Key, request.Caller, request.Aborted);
+        Bans.Check(request.Tracker, topic, key);
+        var meta = await request.Policy.StampMetaAsync(caller, topic, key, track.Meta, aborted).ConfigureAwait(false);
+        var hides = track.IsInvisible == true || await request.Policy.IsInvisibleAsync(caller, topic, key, aborted).ConfigureAwait(false);
+        return track with { Meta = meta, IsInvisible = hides ? true : track.IsInvisible, CanFailOver = true };
     }
 
     /// <summary>A node near its memory limit still renews and updates leases, but accepts no new ones.</summary>

@@ -8,8 +8,13 @@ internal static class QueryParameters
     private const string DefaultLease = "30s";
     private const string DefaultOwner = "http";
 
-    public static bool IsSet(string? value, string name) =>
-        value is not null && (bool.TryParse(value, out var isSet) ? isSet : throw Invalid(name, value, "true or false"));
+    public static bool IsSet(string? value, string name) => ParseFlag(value, name) == true;
+
+    /// <returns>Null if the parameter is absent.</returns>
+    public static bool? ParseFlag(string? value, string name) =>
+        value is null ? null
+        : bool.TryParse(value, out var isSet) ? isSet
+        : throw Invalid(name, value, "true or false");
 
     /// <summary>An empty value is usually an unset variable, and must not count as a missing parameter.</summary>
     public static void CheckNotEmpty(string? value, string name)

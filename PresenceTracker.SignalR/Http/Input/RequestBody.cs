@@ -1,4 +1,3 @@
-using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
@@ -20,15 +19,9 @@ internal static class RequestBody
     public static async Task<byte[]> ReadTextAsync(HttpContext context, BodyLimit limit)
     {
         Limit(context, limit);
-        var reader = await BodyText.OpenAsync(context, limit).ConfigureAwait(false);
-        return await ReadAsync(reader, context, limit).ConfigureAwait(false);
-    }
-
-    /// <exception cref="LimitExceededException">The body exceeds the limit.</exception>
-    public static async Task<byte[]> ReadAsync(PipeReader reader, HttpContext context, BodyLimit limit)
-    {
         using var upload = new Upload(context);
-        return await upload.ReadAsync(reader, limit.BytesMax).ConfigureAwait(false) ?? throw limit.Exceeded();
+        var body = await upload.ReadAsync(context.Request.BodyReader, limit.BytesMax).ConfigureAwait(false);
+        return BodyText.ToUtf8(body ?? throw limit.Exceeded());
     }
 
     /// <summary>Whether the client aborted the upload, or sent a truncated or malformed body.</summary>

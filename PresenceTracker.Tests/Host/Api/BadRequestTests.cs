@@ -114,7 +114,10 @@ public sealed class BadRequestTests(SharedHost host)
     public async Task A_client_that_sends_all_of_a_100_MB_body_still_receives_the_413(string method, string limit, bool hasContentLength)
     {
         var path = method == "PUT" ? HostNode.PathOf(_topic, "alice", "") : "/api/presences";
-        using var request = new HttpRequestMessage(new HttpMethod(method), path) { Content = new ByteArrayContent(new byte[100_000_000]) };
+        using var request = new HttpRequestMessage(new HttpMethod(method), path)
+        {
+            Content = new ByteArrayContent(RawHttp.InvalidItems(100_000_000)),
+        };
         request.Headers.TransferEncodingChunked = !hasContentLength;
 
         var problem = await Problem.AssertAsync(await _node.Http.SendAsync(request), HttpStatusCode.RequestEntityTooLarge);

@@ -38,10 +38,8 @@ public sealed class BodyFormTests(SharedHost host)
         ["lines with a BOM"] = [.. Utf8WithBom.Preamble, .. Utf8(Lines)],
         ["CRLF lines with a BOM"] = [.. Utf8WithBom.Preamble, .. Utf8(Lines.Replace("\n", "\r\n", StringComparison.Ordinal))],
         ["lines with blank ones between, and indented"] = Utf8("\n\n  " + Lines.Replace("\n", " \n\n\t", StringComparison.Ordinal)),
-        ["lines with commas at their ends"] = Utf8(Ann + ",\n" + Ben + ",\n"),
         ["lines without their breaks, as curl -d sends a file"] = Utf8(Ann + Ben),
         ["lines in UTF-16 with a BOM, as PowerShell writes them"] = [.. Utf16.Preamble, .. Utf16.GetBytes(Lines)],
-        ["lines in UTF-16 without a BOM"] = Utf16.GetBytes(Lines),
         ["lines in UTF-16, big-endian"] = [.. Utf16BigEndian.Preamble, .. Utf16BigEndian.GetBytes(Lines)],
         ["lines in UTF-32 with a BOM"] = [.. Encoding.UTF32.Preamble, .. Encoding.UTF32.GetBytes(Lines)],
         ["lines, compressed"] = Gzip(Utf8(Lines)),
@@ -55,7 +53,6 @@ public sealed class BodyFormTests(SharedHost host)
         ["objects over several lines"] = Utf8(Pretty),
         ["objects over several lines, in UTF-16"] = [.. Utf16.Preamble, .. Utf16.GetBytes(Pretty)],
         ["objects with a trailing comma"] = Utf8(Lines.Replace("}\n", ",}\n", StringComparison.Ordinal)),
-        ["a sequence of JSON texts"] = Utf8($"\u001e{Ann}\n\u001e{Ben}\n"),
         ["names with capitals, as .NET writes them"] = Utf8(
             """[{"Topic":"ROOM","Key":"ann","Meta":{"name":"Änn 😀"}},{"Topic":"ROOM","Key":"ben","Meta":null}]"""
         ),
@@ -65,23 +62,21 @@ public sealed class BodyFormTests(SharedHost host)
     /// <summary>Each body has a fragment of its expected error message.</summary>
     private static readonly Dictionary<string, (byte[] Body, string Cause)> InvalidBodies = new()
     {
-        ["CSV"] = (Utf8("topic,key\nROOM,ann\n"), "Line 1: not valid JSON"),
-        ["a word"] = (Utf8("hello"), "Line 1: not valid JSON"),
-        ["an array that is cut off"] = (Utf8("[" + Ann + ",\n"), "it was cut off"),
-        ["an array with a wrong element"] = (Utf8($"[hello,{Ben}]"), "line 1 is not valid JSON"),
-        ["an object that is cut off"] = (Utf8("""{"topic":"ROOM","key":"ann""" + '"'), "Line 1: not valid JSON"),
+        ["CSV"] = (Utf8("topic,key\nROOM,ann\n"), "Line 1 is not valid JSON"),
+        ["an array that is cut off"] = (Utf8("[" + Ann + ",\n"), "is not valid JSON"),
+        ["an array with a wrong element"] = (Utf8($"[\n{Ben},\nhello]"), "Line 3 is not valid JSON"),
+        ["two arrays"] = (Utf8($"[{Ann}]\n[{Ben}]"), "Line 2 is not valid JSON"),
+        ["lines with commas at their ends"] = (Utf8(Ann + ",\n" + Ben + ",\n"), "Send an array, or one object per line."),
+        ["a last line that is cut off"] = (Utf8(Ann + "\n" + Ben[..^1]), "Line 2 is not valid JSON"),
         ["a compressed body that is cut off"] = (Gzip(Utf8(Lines))[..^12], "corrupt or truncated"),
-        ["UTF-16 that is cut off"] = ([.. Utf16.Preamble, .. Utf16.GetBytes("""{"topic":"ROOM","key":"ann"}""")[..^1]], "UTF-16"),
+        ["UTF-16 without a BOM"] = (Utf16.GetBytes(Ben), "'0x00'"),
+        ["Latin-1 after a BOM"] = ([.. Utf8WithBom.Preamble, .. Encoding.Latin1.GetBytes("""{"topic":"ROOM","key":"Änn"}""")], "UTF-8"),
         ["Latin-1"] = (Encoding.Latin1.GetBytes("""{"topic":"ROOM","key":"Änn"}"""), "UTF-8"),
         ["an object around the array"] = (Utf8("""{"presences":[]}"""), "The member presences is unknown"),
         ["a number for a key"] = (Utf8("""{"topic":"ROOM","key":42}"""), "The member key must be a string, not Number."),
         ["no key"] = (Utf8("""{"topic":"ROOM"}"""), "The member key is missing."),
         ["a meta that is text"] = (Utf8("""{"topic":"ROOM","key":"k","meta":"away"}"""), "not String. Expected a JSON object"),
         ["a member of the meta that is there twice"] = (Utf8("""{"topic":"ROOM","key":"k","meta":{"a":1,"a":2}}"""), "uplicate"),
-        ["an object over the size limit"] = (
-            Utf8("{\"topic\":\"ROOM\",\n\"key\":\"k\",\"meta\":{\"a\":\"" + new string('x', 20_000) + "\"}}"),
-            "at most 16384 bytes"
-        ),
     };
 
     private readonly HostNode _node = host.Node;
@@ -95,7 +90,7 @@ public sealed class BodyFormTests(SharedHost host)
     [MemberData(nameof(FormNames))]
     public async Task Every_supported_format_tracks_the_same_presences(string form)
     {
-        using var response = await _node.Http.PostAsync("/api/presences", new ByteArrayContent(InTopic(Forms[form])));
+        using var response = await _node.Http.PostAsync("/api/presences", ContentOf(InTopic(Forms[form])));
 
         var answer = await response.Content.ReadAsStringAsync();
         Assert.True(response.StatusCode == HttpStatusCode.OK, answer);
@@ -112,38 +107,19 @@ public sealed class BodyFormTests(SharedHost host)
     {
         var (body, cause) = InvalidBodies[form];
 
-        var problem = await Problem.AssertAsync(
-            await _node.Http.PostAsync("/api/presences", new ByteArrayContent(body)),
-            HttpStatusCode.BadRequest
-        );
+        var problem = await Problem.AssertAsync(await _node.Http.PostAsync("/api/presences", ContentOf(body)), HttpStatusCode.BadRequest);
 
         Assert.Contains(cause, (string)problem["detail"]!, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task A_truncated_line_does_not_affect_other_lines()
-    {
-        var outcome = await _node.PostLinesAsync(
-            $$"""
-            {"topic":"{{_topic}}","key":"a"
-            {"topic":"{{_topic}}","key":"b"}
-            {"topic":"{{_topic}}","key":"c","meta":
-            {"topic":"{{_topic}}","key":"d"}
-            """
-        );
-
-        Assert.Equal(["b", "d"], _node.Tracker.List(_topic).Keys);
-        Assert.Equal([1, 3], outcome["errors"]!.AsArray().Select(error => (int)error!["line"]!));
-    }
-
     [Theory]
-    [InlineData("\n")]
-    [InlineData("")]
-    public async Task A_truncated_last_line_does_not_affect_earlier_lines(string end)
+    [InlineData("\r\n\r\nGOOD\r\n\r\n{\r\n}\r\n[] GOOD 7\r\n", new[] { 5, 7, 7 })]
+    [InlineData("\n[\n{\n},GOOD,\n\n{\"key\":\n\"a, b\"},\nnull]", new[] { 3, 6, 8 })]
+    public async Task An_error_has_the_line_on_which_its_item_starts(string body, int[] lines)
     {
-        var outcome = await _node.PostLinesAsync($"{{\"topic\":\"{_topic}\",\"key\":\"a\"}}\n{{\"topic\":\"{_topic}\",\"key\":\"b\"{end}");
+        var outcome = await _node.PostLinesAsync(body.Replace("GOOD", $$"""{"topic":"{{_topic}}", "key":"Ä"}""", StringComparison.Ordinal));
 
-        Assert.Equal((1, 1), ((int)outcome["tracked"]!, (int)outcome["failed"]!));
+        Assert.Equal(lines, outcome["errors"]!.AsArray().Select(error => (int)error!["line"]!));
     }
 
     [Fact]
@@ -160,58 +136,47 @@ public sealed class BodyFormTests(SharedHost host)
         Assert.Equal(["a"], _node.Tracker.List(_topic).Keys);
     }
 
-    /// <summary>The trailer of concatenated gzip files gives only the size of the last one, so it cannot be trusted.</summary>
     [Theory]
-    [InlineData(70_000_000, 0)]
-    [InlineData(35_000_000, 35_000_000)]
-    public async Task A_body_that_is_too_large_after_decompression_tracks_nothing(int spaces, int spacesOfSecond)
+    [InlineData(700, 100_000, "body")]
+    [InlineData(1, 2_000_000, "presence")]
+    public async Task The_size_limits_apply_after_decompression(int items, int length, string limit)
     {
-        var many = string.Concat(Enumerable.Range(0, 2_000).Select(n => $"{{\"topic\":\"{_topic}\",\"key\":\"{n}\"}}\n"));
+        var body = Gzip(Utf8(string.Concat(Enumerable.Repeat($"\"{new string('x', length)}\"\n", items))));
+
         var problem = await Problem.AssertAsync(
-            await _node.Http.PostAsync(
-                "/api/presences",
-                new ByteArrayContent([.. Gzip(Utf8(many + new string(' ', spaces))), .. Gzip(Utf8(new string(' ', spacesOfSecond)))])
-            ),
+            await _node.Http.PostAsync("/api/presences", ContentOf(body)),
             HttpStatusCode.RequestEntityTooLarge
         );
 
-        Assert.Equal(("body", "at most 67108864 bytes"), ((string)problem["limit"]!, (string)problem["allowed"]!));
-        Assert.Empty(_node.Tracker.List(_topic));
-    }
-
-    [Fact]
-    public async Task A_message_can_be_compressed_with_gzip()
-    {
-        using var response = await _node.Http.PostAsync(
-            $"/api/topics/{_topic}/messages",
-            new ByteArrayContent(Gzip(Utf8("""{"text":"hi"}""")))
-        );
-
-        Assert.Equal(HttpStatusCode.NoContent, response.StatusCode);
-    }
-
-    [Fact]
-    public async Task Content_Encoding_is_ignored_for_an_uncompressed_body()
-    {
-        var plain = new ByteArrayContent(InTopic(Utf8(Lines))) { Headers = { ContentEncoding = { "utf-8" } } };
-        Assert.Equal(HttpStatusCode.OK, (await _node.Http.PostAsync("/api/presences", plain)).StatusCode);
-
-        var uncompressed = new ByteArrayContent(InTopic(Utf8(Lines))) { Headers = { ContentEncoding = { "br" } } };
-        Assert.Equal(HttpStatusCode.OK, (await _node.Http.PostAsync("/api/presences", uncompressed)).StatusCode);
+        Assert.Equal(limit, (string)problem["limit"]!);
     }
 
     [Theory]
-    [InlineData("br")]
-    [InlineData("deflate")]
-    [InlineData("zstd")]
-    public async Task An_unsupported_compression_is_rejected_with_the_supported_one(string encoding)
+    [InlineData("utf-8", false)]
+    [InlineData("utf-16", false)]
+    [InlineData("utf-16", true)]
+    public async Task A_meta_can_have_a_byte_order_mark_and_be_compressed(string encodingName, bool isCompressed)
     {
-        var body = new ByteArrayContent([0x28, 0xB5, 0x2F, 0xFD, 0x24]) { Headers = { ContentEncoding = { encoding } } };
+        const string Json = """{"name":"Änn 😀"}""";
+        var encoding = Encoding.GetEncoding(encodingName);
+        byte[] body = [.. encoding.Preamble, .. encoding.GetBytes(Json)];
 
-        var problem = await Problem.AssertAsync(await _node.Http.PostAsync("/api/presences", body), HttpStatusCode.UnsupportedMediaType);
+        using var response = await _node.Http.PutAsync(HostNode.PathOf(_topic, "ann", ""), ContentOf(isCompressed ? Gzip(body) : body));
 
-        Assert.Equal($"Unsupported Content-Encoding '{encoding}'. Use gzip or no compression.", (string)problem["detail"]!);
+        Assert.Equal(Json, $"{Assert.Single(_node.Tracker.List(_topic)).Meta}");
     }
+
+    [Fact]
+    public async Task A_compressed_body_without_its_header_is_rejected_with_the_header()
+    {
+        using var response = await _node.Http.PostAsync("/api/presences", new ByteArrayContent(Gzip(Utf8(Lines))));
+
+        var problem = await Problem.AssertAsync(response, HttpStatusCode.BadRequest);
+        Assert.Contains("Content-Encoding: gzip", (string)problem["detail"]!, StringComparison.Ordinal);
+    }
+
+    private static ByteArrayContent ContentOf(byte[] body) =>
+        body is [0x1F, 0x8B, ..] ? new(body) { Headers = { ContentEncoding = { "gzip" } } } : new(body);
 
     private static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
 

@@ -37,9 +37,7 @@ public sealed class BodyLimitTests
             await Problem.AssertAsync(await http.SendAsync(request), HttpStatusCode.RequestEntityTooLarge);
         }
 
-        // One invalid line, which the server skips quickly.
-        var body = new byte[(64 * 1024 * 1024) + 1];
-        body.AsSpan().Fill((byte)'x');
+        var body = RawHttp.InvalidItems((64 * 1024 * 1024) + 1);
         using var lines = new HttpRequestMessage(HttpMethod.Post, "/api/presences") { Content = new ByteArrayContent(body) };
         lines.Headers.TransferEncodingChunked = true;
         var problem = await Problem.AssertAsync(await http.SendAsync(lines), HttpStatusCode.RequestEntityTooLarge);

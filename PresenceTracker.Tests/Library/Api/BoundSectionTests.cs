@@ -50,7 +50,9 @@ public sealed class BoundSectionTests
     {
         using var host = BuildHost(""" "EnricherCacheTime": 30 """, services => services.AddSignalR().AddPresence(), section: "Hub");
 
-        var rejected = Assert.Throws<OptionsValidationException>(() => host.Services.GetRequiredService<IOptions<PresenceHubOptions>>().Value);
+        var rejected = Assert.Throws<OptionsValidationException>(() =>
+            host.Services.GetRequiredService<IOptions<PresenceHubOptions>>().Value
+        );
 
         Assert.Contains(
             "Hub:EnricherCacheTime = (hidden): expected a duration such as 00:00:30, because .NET reads a plain number as days",

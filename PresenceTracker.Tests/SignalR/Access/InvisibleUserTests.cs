@@ -229,7 +229,8 @@ public sealed class InvisibleUserTests : WebServerTest
         Assert.Equal(3, (int)(await _app.GetAsync("/api/presences?topic=room:1&invisible=true"))["count"]!);
         Assert.Equal(3, (int)(await _app.GetAsync("/presence/data/topics"))["topics"]![0]!["invisible"]!);
         Assert.True((bool)(await _app.GetAsync("/presence/data/presences?key=bob"))["presences"]![0]!["invisible"]!);
-        await _app.PutAsync(Room, "bob");
+        await _app.PutAsync(Room, "bob", query: "?lease=1h&invisible=false");
+        await _app.PutAsync(Room, "ann", query: "?lease=1h&invisible=false"); // The authorizer hides her.
         Assert.Equal(["bob"], Tracker.List(Room).Keys);
 
         _app.Http.DefaultRequestHeaders.Authorization = new("Bearer", TestTokens.For("bob"));

@@ -4,7 +4,7 @@ using PresenceTracker.SignalR.Http;
 
 namespace PresenceTracker.Tests.SignalR.Http;
 
-/// <summary>The check for ignored parts of a request follows the application's middleware and the API key.</summary>
+/// <summary>The check for unknown parts of a request follows the application's middleware and the API key.</summary>
 public sealed class MiddlewareInputTests
 {
     private const string Ban = "/api/bans?key=ann&seconds=600";
@@ -21,20 +21,24 @@ public sealed class MiddlewareInputTests
             await (readsForm ? request.ReadFormAsync() : request.Body.CopyToAsync(Stream.Null));
         });
 
-        using var response = await app.Http.PutAsync(Ban, TopicForm());
+        using var request = new HttpRequestMessage(HttpMethod.Put, Ban) { Content = TopicForm() };
+        request.Content.Headers.ContentLength = null;
+        using var response = await app.Http.SendAsync(request);
 
         await Problem.AssertAsync(response, HttpStatusCode.BadRequest);
         Assert.Empty(app.Tracker.ListBans());
     }
 
     [Fact]
-    public async Task Middleware_can_copy_a_topic_into_the_query()
+    public async Task A_parameter_that_the_application_declares_for_its_middleware_is_accepted()
     {
-        await using var app = await StartAsync(async request =>
-            request.QueryString = request.QueryString.Add("topic", (await request.ReadFormAsync())["topic"]!)
-        );
+        await using var app = await StartAsync(request =>
+        {
+            request.QueryString = request.QueryString.Add("topic", request.Query["channel"]!);
+            return Task.CompletedTask;
+        });
 
-        using var response = await app.Http.PutAsync(Ban + "&channel=lobby", TopicForm());
+        using var response = await app.Http.PutAsync(Ban + "&Channel=lobby", content: null);
 
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         Assert.Equal("lobby", Assert.Single(app.Tracker.ListBans()).Ban.Topic);
@@ -53,13 +57,15 @@ public sealed class MiddlewareInputTests
     private static FormUrlEncodedContent TopicForm() => new([KeyValuePair.Create("topic", "lobby")]);
 
     private static Task<HubApp> StartAsync(Func<HttpRequest, Task> middleware) =>
-        HubApp.StartInMemoryAsync(map: app =>
-            app.Use(
-                async (context, next) =>
-                {
-                    await middleware(context.Request);
-                    await next(context);
-                }
-            )
+        HubApp.StartInMemoryAsync(
+            add: services => services.Configure<PresenceApiOptions>(api => api.AllowedQueryParameters.Add("channel")),
+            map: app =>
+                app.Use(
+                    async (context, next) =>
+                    {
+                        await middleware(context.Request);
+                        await next(context);
+                    }
+                )
         );
 }

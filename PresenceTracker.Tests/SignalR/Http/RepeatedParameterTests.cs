@@ -8,7 +8,7 @@ public sealed class RepeatedParameterTests
 {
     [Theory]
     [InlineData("/api/bans?seconds=60&key=admin&key=admin")]
-    [InlineData("/api/bans?seconds=60&key=&KEY=%61dmin")]
+    [InlineData("/api/bans?seconds=60&key=admin&KEY=%61dmin")]
     [InlineData("/base/API/Bans/?seconds=60&key=admin&key=admin")]
     public async Task A_repetition_does_not_get_around_middleware_that_runs_before_routing(string url)
     {
