@@ -48,13 +48,16 @@ internal sealed class LeaseOrderSimulation
         Handover,
     }
 
-    // With equal wall clocks, the order is exact. Otherwise a node is behind by the delay of a recent message, and by its drift since.
-    private TimeSpan ClockError =>
-        _hasWrongClocks ? _cluster.Options.DelayMin + (2 * _cluster.Options.DelayMean) + TimeSpan.FromMilliseconds(1) : TimeSpan.Zero;
+    // With equal wall clocks, the order is exact.
+    private TimeSpan ClockError => _hasWrongClocks ? ClockErrorOf(_cluster) : TimeSpan.Zero;
 
     /// <param name="trace">Receives the trace. If null, the trace is only hashed.</param>
     public static RunReport Run(ulong seed, bool isTraced = false, TextWriter? trace = null) =>
         new LeaseOrderSimulation(seed, isTraced, trace).Run();
+
+    /// <summary>A node with a wrong wall clock is behind by the delay of a recent message, and by its drift since.</summary>
+    public static TimeSpan ClockErrorOf(SimulatedCluster cluster) =>
+        cluster.Options.DelayMin + (2 * cluster.Options.DelayMean) + TimeSpan.FromMilliseconds(1);
 
     private static TimeSpan Seconds(double seconds) => TimeSpan.FromSeconds(seconds);
 
@@ -78,7 +81,7 @@ internal sealed class LeaseOrderSimulation
             _cluster.Events.After(Seconds(_prng.Between(0, 0.4)), () => Inject(nodes[0], nodes[1]));
             RunUntil(() => _backends.Count == Leases && _backends.TrueForAll(backend => backend.Pending == 0), "all calls have returned");
             _cluster.Events.Advance(OrderedBackend.ShortDuration + Seconds(8));
-            _backends.ForEach(Check);
+            _backends.ForEach(backend => Check(_cluster, backend, ClockError));
         });
         _cluster.Coverage.Add($"lease order: {_fault}");
         var elapsed = _cluster.Events.Elapsed * _cluster.Options.Nodes;
@@ -123,7 +126,7 @@ internal sealed class LeaseOrderSimulation
         }
     }
 
-    private static void HandOver(SimulatedNode node, Action then)
+    public static void HandOver(SimulatedNode node, Action then)
     {
         var waiting = node.Shards.Count;
         foreach (var shard in node.Shards)
@@ -133,13 +136,13 @@ internal sealed class LeaseOrderSimulation
             );
     }
 
-    private void Check(OrderedBackend backend)
+    public static void Check(SimulatedCluster cluster, OrderedBackend backend, TimeSpan clockError)
     {
-        foreach (var node in _cluster.Running)
+        foreach (var node in cluster.Running)
         {
             var listed = node.ShardOf(backend.Id.Topic).View.GetAllById(backend.Id);
             var shown = listed.Select(presence => new ShownLease(presence.Meta.ToString(), presence.IsInvisible)).ToList();
-            if (LeaseOrderRule.FindViolation(backend.History(ClockError), shown, ClockError) is { } violation)
+            if (LeaseOrderRule.FindViolation(backend.History(clockError), shown, clockError) is { } violation)
                 throw new CheckFailedException(nameof(LeaseOrderRule), "the later call wins", $"{backend.Id.Key} on {node}: {violation}");
         }
     }

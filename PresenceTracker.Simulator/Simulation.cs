@@ -59,6 +59,8 @@ internal sealed class Simulation
             Include(LeaseHandoverSimulation.Run(seed, isTraced, trace));
         if (report.HasPassed && seed % LeaseOrderSimulation.SeedInterval == 0)
             Include(LeaseOrderSimulation.Run(seed, isTraced, trace));
+        if (report.HasPassed && seed % LeaseClockSimulation.SeedInterval == 0)
+            Include(LeaseClockSimulation.Run(seed, isTraced, trace));
         if (report.HasPassed && seed % StartupSimulation.SeedInterval == 0)
             Include(StartupSimulation.Run(seed, isTraced, trace));
         return report;

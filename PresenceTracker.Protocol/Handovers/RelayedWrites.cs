@@ -104,15 +104,14 @@ internal sealed class RelayedWrites(
         (operation as WriteOperation.EndLease)?.Text ?? (operation as WriteOperation.Untrack)?.Text;
 
     // Only a renewal may take the lease from a silent holder, because an update lacks the expiry that the holder knows.
-    private static bool TakesLeaseFromHolder(LeaseCall call, TrackResult? answer) =>
-        call is { IsEnd: false, IsUpdate: false } && answer is null;
+    private static bool TakesLeaseFromHolder(LeaseCall call, TrackResult? answer) => call is LeaseCall.Renewal && answer is null;
 
     private bool NeedsAnotherOffer(LeaseCall call, TrackResult? answer, ulong lastOffer)
     {
         var holderMayLackWrite = answer is null or { Status: TrackStatus.NotTracked };
 
         // A later offer already has the write, and queuing the lease again would let the next write overtake that offer.
-        return !call.IsEnd && holderMayLackWrite && !offers.IsOfferedAfter(call.Id, lastOffer);
+        return call is not LeaseCall.End && holderMayLackWrite && !offers.IsOfferedAfter(call.Id, lastOffer);
     }
 
     /// <summary>Sends the calls to their holders, in one step for each reason of a removal.</summary>
@@ -127,7 +126,7 @@ internal sealed class RelayedWrites(
         calls.ForEach(call => _callsInFlight.GetOrAddRef(call.Call.Id)++);
         foreach (var ofReason in calls.GroupBy(call => ReasonOf(request.Operations[call.Index])))
         {
-            var began = ofReason.First().Call.NotAfter + -LeaseClock.CallDelayMax;
+            var began = ofReason.First().Call.NotAfter!.Value - LeaseClock.CallDelayMax;
             var removal = ofReason.Key is { } reason ? new HolderCall(HolderAction.Remove, [], reason) { Began = began } : null;
             write.Steps.Add(new WriteStep.AtHolders([.. ofReason], removal));
             context.Tell(Part.Leases, new RelayedStep(shard, write.Steps[^1], write) { LastOffer = offers.Token });
@@ -137,16 +136,14 @@ internal sealed class RelayedWrites(
     /// <returns>The call that repeats the operation at another holder, or null if there is nothing to repeat.</returns>
     private LeaseCall? CallOf(WriteOperation operation, TrackStatus status)
     {
-        // A conflict has changed nothing, and neither has a probe, which is an end that counts from time zero.
-        var isVoid = status == TrackStatus.Conflict || operation.NotAfter == default;
-        if (isVoid || (operation as WriteOperation.Renew)?.IsOverdue(clock) == true || LeaseCall.Of(operation) is not { } call)
+        var isVoid = status == TrackStatus.Conflict || (operation as WriteOperation.Renew)?.IsOverdue(clock) == true;
+        if (isVoid || LeaseCall.Of(operation) is not { } call)
             return null;
 
-        return call with
-        {
-            NotAfter = MonotonicTime.Min(operation.NotAfter, clock.Next() + LeaseClock.CallDelayMax),
-            ExpectedRef = status == TrackStatus.NotTracked ? (operation as WriteOperation.Update)?.ExpectedRef : null,
-        };
+        // The holder checks the condition of an update only if this node could not.
+        if (operation is WriteOperation.Update update && status == TrackStatus.NotTracked)
+            call = new LeaseCall.Update(update.Id, update.Meta, update.ExpectedRef);
+        return call with { NotAfter = (clock.Next() + LeaseClock.CallDelayMax).AtMost(operation.NotAfter) };
     }
 
     private bool IsDone(WaitingWrite write) =>
@@ -172,7 +169,7 @@ internal sealed class RelayedWrites(
         var holders = newer.Select(copy => copy.Node).Append(receiver).OfType<NodeId>().Distinct();
 
         // Callers do not list the copies that have this node's ref, so an end goes to all of them.
-        return [.. holders.Take(call.IsEnd ? int.MaxValue : 1).Where(peers.IsLive)];
+        return [.. holders.Take(call is LeaseCall.End ? int.MaxValue : 1).Where(peers.IsLive)];
     }
 }
 

@@ -27,7 +27,7 @@ internal sealed class WaitingWrite(ShardRequest request, WriteResult[] results, 
     {
         // A renewal keeps NotTracked, on which its sender takes the lease over.
         var hasMoved = results[index].Result.Status == TrackStatus.NotTracked;
-        if (answer is null && (call.IsEnd || call.IsUpdate))
+        if (answer is null && call is not LeaseCall.Renewal)
             results[index] = results[index] with { Result = new TrackResult(TrackStatus.Unanswered, null) };
         else if (answer is { } remote && hasMoved)
             results[index] = results[index] with { Result = remote };

@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Leases;
 internal sealed class EndedLeases(int max, TimeSpan keptFor)
 {
     private readonly Queue<(LeaseEnd End, MonotonicTime AddedAt)> _inOrder = [];
-    private readonly LookupTable<PresenceId, MonotonicTime> _latest = new();
+    private readonly LookupTable<PresenceId, LeaseStamp> _latest = new();
 
     /// <summary>Whether no end is remembered. An expired end counts until the next call removes it.</summary>
     public bool IsEmpty => _latest.Count == 0;
@@ -29,7 +29,7 @@ internal sealed class EndedLeases(int max, TimeSpan keptFor)
         return isForgotten;
     }
 
-    public MonotonicTime? EndOf(PresenceId id, MonotonicTime now)
+    public LeaseStamp? EndOf(PresenceId id, MonotonicTime now)
     {
         ForgetOlder(now);
         return _latest.TryGet(id, out var at) ? at : null;
@@ -48,6 +48,5 @@ internal sealed class EndedLeases(int max, TimeSpan keptFor)
     private bool ForgetOldest() => _inOrder.Dequeue().End is var end && IsLatest(end) && _latest.Remove(end.Id);
 }
 
-/// <summary>The end of a lease. It applies to every copy that was last renewed before that time on the lease clock.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct LeaseEnd(PresenceId Id, MonotonicTime At);
+/// <summary>The end of a lease. It applies to every copy that was last renewed before that time.</summary>
+internal readonly record struct LeaseEnd(PresenceId Id, LeaseStamp At);

@@ -5,33 +5,15 @@ namespace PresenceTracker.Protocol.Leases;
 
 /// <summary>Asks the holder of one lease to renew it, to update its presence, or to end it. A duplicate call is harmless.</summary>
 /// <param name="Id">The presence that the lease owns.</param>
-/// <param name="Duration">How long the lease lasts from now on; zero ends it.</param>
-/// <param name="Meta">For a renewal, the new meta of the presence; null keeps the current meta.</param>
-/// <param name="RenewUntil">For a renewal, its deadline on the lease clock, or null. After it, the sender tracks it itself.</param>
-/// <param name="IsUpdate">Whether the call only sets the meta and keeps the lease's expiry time.</param>
-/// <remarks>
-/// A lease is a presence that expires unless it is renewed, and its holder is the node that tracks it. A node repeats an end that the
-/// holder has missed, for example during a partition.
-/// </remarks>
+/// <remarks>A lease is a presence that expires unless it is renewed, and its holder is the node that tracks it.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LeaseCall(PresenceId Id, TimeSpan Duration, Meta? Meta, MonotonicTime? RenewUntil = null, bool IsUpdate = false)
+public abstract record LeaseCall(PresenceId Id)
 {
     // The wire size of field tags, lengths, the duration and the times, rounded up. See the wire schema.
     private const int EncodedOverheadBytes = 64;
 
     /// <inheritdoc cref="WriteOperation.NotAfter"/>
-    internal MonotonicTime NotAfter { get; init; } = MonotonicTime.Never;
-
-    /// <summary>For a renewal, the requested visibility; null keeps the current one.</summary>
-    public bool? IsInvisible { get; init; }
-
-    /// <summary>The new <see cref="Presence.SinceUnixSeconds"/>, if the visibility changes.</summary>
-    public long Since { get; init; }
-
-    /// <summary>For an update, the ref that the presence must still have; null for any.</summary>
-    public string? ExpectedRef { get; init; }
-
-    public bool IsEnd => Duration == TimeSpan.Zero;
+    internal LeaseStamp? NotAfter { get; init; }
 
     /// <summary>An upper bound of the bytes that this call takes in a message.</summary>
     public int EncodedBytesMax =>
@@ -39,44 +21,68 @@ public sealed record LeaseCall(PresenceId Id, TimeSpan Duration, Meta? Meta, Mon
         + Encoding.UTF8.GetByteCount(Id.Topic)
         + Encoding.UTF8.GetByteCount(Id.Key)
         + Encoding.UTF8.GetByteCount(Id.Owner)
-        + (ExpectedRef?.Length ?? 0)
-        + (Meta?.Utf8.Length ?? 0);
+        + this switch
+        {
+            Renewal { Meta: { } meta } => meta.Utf8.Length,
+            Update update => update.Meta.Utf8.Length + (update.ExpectedRef?.Length ?? 0),
+            _ => 0,
+        };
 
     /// <summary>Returns the operation that the holder carries out for the call.</summary>
     /// <param name="nextRef">Returns an unused ref, the id of one version of a presence.</param>
     public WriteOperation ToOperation(Func<string> nextRef) =>
         this switch
         {
-            { IsUpdate: true } => new WriteOperation.Update(Id, nextRef(), Meta!, ExpectedRef) { NotAfter = NotAfter },
-            { IsEnd: false } => new WriteOperation.Renew(Id, nextRef(), Meta, RenewUntil, Duration)
+            Renewal renewal => new WriteOperation.Renew(Id, nextRef(), renewal.Meta, renewal.Duration)
             {
-                IsInvisible = IsInvisible,
-                Since = Since,
+                IsInvisible = renewal.IsInvisible,
+                Since = renewal.Since,
+                Until = renewal.Until,
                 NotAfter = NotAfter,
             },
+            Update update => new WriteOperation.Update(Id, nextRef(), update.Meta, update.ExpectedRef) { NotAfter = NotAfter },
             _ => new WriteOperation.EndLease(Id) { NotAfter = NotAfter },
         };
-
-    public static LeaseCall Renewal(PresenceId id, TimeSpan duration, Meta? meta) => new(id, duration, meta);
-
-    public static LeaseCall End(PresenceId id) => new(id, TimeSpan.Zero, Meta: null);
 
     /// <summary>Returns the call that makes another node carry out the operation; null if there is none.</summary>
     internal static LeaseCall? Of(WriteOperation operation) =>
         operation switch
         {
-            WriteOperation.Track track => new(track.Id, track.Lease, track.OrUpdate ? track.Meta : null)
+            WriteOperation.Track track => new Renewal(track.Id, track.Lease, track.OrUpdate ? track.Meta : null)
             {
                 IsInvisible = track.IsInvisible,
                 Since = track.IsInvisible is null ? 0 : track.Since,
             },
-            WriteOperation.Renew renew => new(renew.Id, renew.Lease, renew.Meta) { IsInvisible = renew.IsInvisible, Since = renew.Since },
-
-            // An update keeps the expiry, but its call needs a valid duration.
-            WriteOperation.Update update => new(update.Id, TimeSpan.FromSeconds(1), update.Meta, IsUpdate: true),
-            WriteOperation.EndLease or WriteOperation.Untrack => End(operation.Id),
+            WriteOperation.Renew renew => new Renewal(renew.Id, renew.Lease, renew.Meta)
+            {
+                IsInvisible = renew.IsInvisible,
+                Since = renew.Since,
+            },
+            WriteOperation.Update update => new Update(update.Id, update.Meta),
+            WriteOperation.EndLease or WriteOperation.Untrack => new End(operation.Id),
             _ => null,
         };
+
+    /// <param name="Duration">How long the lease lasts from now on.</param>
+    /// <param name="Meta">Null keeps the current meta.</param>
+    internal sealed record Renewal(PresenceId Id, TimeSpan Duration, Meta? Meta) : LeaseCall(Id)
+    {
+        /// <summary>After this time, the sender tracks the lease itself. Null means no deadline.</summary>
+        public LeaseStamp? Until { get; init; }
+
+        /// <summary>Null keeps the current visibility.</summary>
+        public bool? IsInvisible { get; init; }
+
+        /// <summary>The new <see cref="Presence.SinceUnixSeconds"/>, if the visibility changes.</summary>
+        public long Since { get; init; }
+    }
+
+    /// <summary>Sets the meta, and keeps the expiry time.</summary>
+    /// <param name="ExpectedRef">The ref that the presence must still have; null for any.</param>
+    internal sealed record Update(PresenceId Id, Meta Meta, string? ExpectedRef = null) : LeaseCall(Id);
+
+    /// <summary>A node repeats an end that the holder has missed, for example during a partition.</summary>
+    internal sealed record End(PresenceId Id) : LeaseCall(Id);
 }
 
 /// <summary>Asks a node to act on presences that it holds, regardless of their owners. A late or duplicate call is harmless.</summary>
@@ -84,18 +90,15 @@ public sealed record LeaseCall(PresenceId Id, TimeSpan Duration, Meta? Meta, Mon
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HolderCall(HolderAction Action, ImmutableArray<PresenceId> Ids, string Text = "")
 {
-    /// <summary>When the call began, on the lease clock; the default if unknown. A lease that was renewed later is not removed.</summary>
-    public MonotonicTime Began { get; init; }
+    /// <summary>When the call began. A lease that was renewed later is not removed.</summary>
+    internal LeaseStamp Began { get; init; }
 
     /// <summary>Returns the operations that the holder carries out, one for each id.</summary>
     /// <param name="nextRef">Returns a ref that no presence has yet.</param>
     /// <param name="isLocal">Whether the call began on this node, so that there is no clock error to allow for.</param>
     public ImmutableArray<WriteOperation> ToOperations(Func<string> nextRef, bool isLocal)
     {
-        var notAfter =
-            Began == default || Began > LeaseClock.StampMax
-                ? MonotonicTime.Never
-                : Began + (isLocal ? TimeSpan.Zero : LeaseClock.CallDelayMax);
+        var notAfter = Began + (isLocal ? TimeSpan.Zero : LeaseClock.CallDelayMax);
         return
         [
             .. Ids.Select(id =>

@@ -12,11 +12,9 @@ namespace PresenceTracker.Protocol.Leases;
 /// </summary>
 /// <param name="firstToken">Must differ between runs of the process, so that an answer to an earlier run matches no new request.</param>
 /// <remarks>Not thread-safe: one actor owns it.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
+internal sealed class LeaseCore(LeaseOptions options, ulong firstToken)
 {
-    private readonly SortedDictionary<string, LeaseInput.PeerUp> _peers = new(StringComparer.Ordinal);
-    private readonly SortedDictionary<string, OlderPeerClock> _olderClocks = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, NodeId> _peers = new(StringComparer.Ordinal);
     private readonly SortedDictionary<ulong, OutstandingRequest> _outstanding = [];
     private readonly SortedSet<NodeId> _missingEnds = [];
     private ulong _nextToken = firstToken;
@@ -51,18 +49,14 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     }
 
     /// <param name="now">A new reading of this node's lease clock.</param>
-    public void Handle(LeaseInput input, MonotonicTime now, List<LeaseEffect> effects)
+    public void Handle(LeaseInput input, LeaseStamp now, List<LeaseEffect> effects)
     {
         switch (input)
         {
-            case LeaseInput.PeerUp(var peer) up:
-                _peers[peer.Address] = up;
-                if (_olderClocks.TryGetValue(peer.Address, out var clock) && clock.ProcessId != peer.Incarnation.ProcessId)
-                    _olderClocks.Remove(peer.Address);
+            case LeaseInput.PeerUp(var peer):
+                _peers[peer.Address] = peer;
                 break;
-            case LeaseInput.PeerGone(var peer, var mayReturn):
-                if (!mayReturn)
-                    _olderClocks.Remove(peer.Address);
+            case LeaseInput.PeerGone(var peer):
                 OnPeerGone(peer, effects);
                 break;
             case LeaseInput.Asked(var number, var at, var calls):
@@ -78,7 +72,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
 
                 break;
             case LeaseInput.ResendLeaseEnds(var at, var ends):
-                Repeat(at, [.. ends.Select(end => LeaseCall.End(end.Id) with { NotAfter = end.At })], now, effects);
+                Repeat(at, [.. ends.Select(end => new LeaseCall.End(end.Id) { NotAfter = end.At })], now, effects);
                 break;
             case LeaseInput.Served served:
                 Answer(served, now, effects);
@@ -97,18 +91,18 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
                 Serve(from, call.Ids.Length, new LeaseEffect.ServeHolder(from, token, call), effects);
                 break;
             case LeaseInput.MessageReceived(var from, LeaseMessage.LeaseAnswer answer):
-                OnAnswer(from, answer, now, effects);
+                OnAnswer(from, answer, effects);
                 break;
             default:
                 throw new InvariantViolationException($"Unknown lease input {input}.");
         }
     }
 
-    internal bool IsPeer(NodeId node) => _peers.GetValueOrDefault(node.Address)?.Peer == node;
+    public bool IsPeer(NodeId node) => _peers.GetValueOrDefault(node.Address) == node;
 
     /// <summary>Returns the reading of the lease clock in a peer's message; the default if it has none.</summary>
-    internal MonotonicTime ClockIn(NodeId from, LeaseMessage message) =>
-        !IsPeer(from) || _peers[from.Address].IsOlder
+    public LeaseStamp ClockIn(NodeId from, LeaseMessage message) =>
+        !IsPeer(from)
             ? default
             : message switch
             {
@@ -122,7 +116,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     private static bool IsAnswerOf(NodeId peer, NodeId from) => from.IsSameProcess(peer) && from.Incarnation <= peer.Incarnation;
 
     private bool IsValidSender(NodeId from, LeaseMessage message) =>
-        message is LeaseMessage.LeaseAnswer ? _peers.TryGetValue(from.Address, out var up) && IsAnswerOf(up.Peer, from) : IsPeer(from);
+        message is LeaseMessage.LeaseAnswer ? _peers.TryGetValue(from.Address, out var peer) && IsAnswerOf(peer, from) : IsPeer(from);
 
     private void OnPeerGone(NodeId peer, List<LeaseEffect> effects)
     {
@@ -143,7 +137,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     {
         // Compare process ids: while a node moves to a higher incarnation, readers still see its presences under the old one. A newer
         // process at the same address would answer that the presence does not exist, although all other nodes list it.
-        var peer = _peers.GetValueOrDefault(holder.Address)?.Peer;
+        var peer = _peers.GetValueOrDefault(holder.Address);
         var isUp = peer?.IsSameProcess(holder) == true;
         if (isUp && _outstanding.Count - _repeated < options.OutstandingMax)
             return peer;
@@ -153,9 +147,9 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     }
 
     // One request per silent holder is enough: once that is answered, the shards submit all ends that the holder has missed.
-    private void OnUnanswered(OutstandingRequest request, MonotonicTime now, List<LeaseEffect> effects)
+    private void OnUnanswered(OutstandingRequest request, LeaseStamp now, List<LeaseEffect> effects)
     {
-        var ends = request.Calls.RemoveAll(call => !call.IsEnd);
+        var ends = request.Calls.RemoveAll(call => call is not LeaseCall.End);
         if (ends.IsEmpty)
             return;
 
@@ -165,7 +159,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     }
 
     /// <summary>Sends ends until the holder answers. Each keeps its time, so it cannot remove a later renewal.</summary>
-    private void Repeat(NodeId at, ImmutableArray<LeaseCall> ends, MonotonicTime now, List<LeaseEffect> effects)
+    private void Repeat(NodeId at, ImmutableArray<LeaseCall> ends, LeaseStamp now, List<LeaseEffect> effects)
     {
         if (!_peers.TryGetValue(at.Address, out var holder))
         {
@@ -183,7 +177,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
             }
 
             _repeated++;
-            SendCalls(new OutstandingRequest(Number: null, holder.Peer, now + options.AnswerWait, calls), now, effects);
+            SendCalls(new OutstandingRequest(Number: null, holder, now + options.AnswerWait, calls), now, effects);
             sent += calls.Length;
         }
     }
@@ -192,25 +186,17 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     /// Gives each renewal a deadline. After it, the caller has taken the lease over, and the old holder must not extend its own copy. An
     /// end gets no deadline, because a late one is still wanted.
     /// </summary>
-    private void SendCalls(OutstandingRequest request, MonotonicTime now, List<LeaseEffect> effects)
+    private void SendCalls(OutstandingRequest request, LeaseStamp now, List<LeaseEffect> effects)
     {
-        var (address, until) = (request.Holder.Address, request.Until);
-        var calls = request.Calls.Select(call =>
-            _peers[address].IsOlder ? OlderPeerClock.Convert(call, _olderClocks.GetValueOrDefault(address), now, until)
-            : call.IsEnd ? call
-            : call with { RenewUntil = until }
-        );
-        var sent = calls.OfType<LeaseCall>().ToImmutableArray();
-        var isProbe = sent.Length < request.Calls.Length;
-        sent = isProbe ? [OlderPeerClock.Probe(request.Calls[0].Id)] : sent;
-        request = request with { CallCount = sent.Length, IsProbe = isProbe };
-        Send(request, new LeaseMessage.LeaseRequest(_nextToken, sent) { Clock = now }, now, effects);
+        var calls = request.Calls.Select(call => call is LeaseCall.Renewal renewal ? renewal with { Until = request.Until } : call);
+        var message = new LeaseMessage.LeaseRequest(_nextToken, [.. calls]) { Clock = now };
+        Send(request with { CallCount = request.Calls.Length }, message, now, effects);
     }
 
     /// <summary>Sends a message that carries <c>_nextToken</c>, and starts the timer that comes back as <c>AnswerOverdue</c>.</summary>
-    private void Send(OutstandingRequest request, LeaseMessage message, MonotonicTime now, List<LeaseEffect> effects)
+    private void Send(OutstandingRequest request, LeaseMessage message, LeaseStamp now, List<LeaseEffect> effects)
     {
-        _outstanding[_nextToken] = request with { SentAt = now };
+        _outstanding[_nextToken] = request;
         effects.Add(new LeaseEffect.SendMessage(request.Holder, message));
         effects.Add(new LeaseEffect.ScheduleTimer(_nextToken, request.Until - now));
         _nextToken++;
@@ -233,7 +219,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         }
     }
 
-    private void Answer(LeaseInput.Served served, MonotonicTime now, List<LeaseEffect> effects)
+    private void Answer(LeaseInput.Served served, LeaseStamp now, List<LeaseEffect> effects)
     {
         _serving--;
         if (!served.Results.IsDefault && IsPeer(served.To))
@@ -242,7 +228,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         }
     }
 
-    private void OnAnswer(NodeId from, LeaseMessage.LeaseAnswer answer, MonotonicTime now, List<LeaseEffect> effects)
+    private void OnAnswer(NodeId from, LeaseMessage.LeaseAnswer answer, List<LeaseEffect> effects)
     {
         // A late answer finds no request, because that is already completed.
         if (!_outstanding.TryGetValue(answer.Token, out var request))
@@ -254,20 +240,9 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
             return;
         }
 
-        if (_peers[from.Address].IsOlder)
-            _olderClocks[from.Address] = new OlderPeerClock(from.Incarnation.ProcessId, request.SentAt, now, answer.Clock);
-
-        if (!request.IsProbe)
-        {
-            Complete(answer.Token, LeaseOutcome.Answered, answer.Results, effects);
-            if (request.Number is null && _missingEnds.Remove(request.Holder))
-                effects.Add(new LeaseEffect.HolderResponded(request.Holder));
-        }
-        else if (now < request.Until)
-        {
-            _outstanding.Remove(answer.Token);
-            SendCalls(request, now, effects);
-        }
+        Complete(answer.Token, LeaseOutcome.Answered, answer.Results, effects);
+        if (request.Number is null && _missingEnds.Remove(request.Holder))
+            effects.Add(new LeaseEffect.HolderResponded(request.Holder));
     }
 
     /// <returns>Null if the request was already completed.</returns>
@@ -286,14 +261,9 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     /// <param name="Number">The caller's number for the request; null for repeated ends.</param>
     /// <param name="Until">When the request times out.</param>
     /// <param name="Calls">Empty for a <see cref="HolderCall"/>.</param>
-    private readonly record struct OutstandingRequest(ulong? Number, NodeId Holder, MonotonicTime Until, ImmutableArray<LeaseCall> Calls)
+    private readonly record struct OutstandingRequest(ulong? Number, NodeId Holder, LeaseStamp Until, ImmutableArray<LeaseCall> Calls)
     {
         /// <summary>How many results the answer must have.</summary>
         public int CallCount { get; init; }
-
-        public MonotonicTime SentAt { get; init; }
-
-        /// <summary>Whether only an <see cref="OlderPeerClock.Probe"/> was sent, so that the calls follow its answer.</summary>
-        public bool IsProbe { get; init; }
     }
 }

@@ -28,9 +28,6 @@ public abstract record LeaseEffect
     /// <param name="Results">In the order of the calls if they were answered; default otherwise.</param>
     public sealed record RequestCompleted(ulong Number, LeaseOutcome Outcome, ImmutableArray<TrackResult> Results) : LeaseEffect;
 
-    [Obsolete("Not used. A shard remembers an end even after a later renewal.")]
-    public sealed record ForgetEnds(ImmutableArray<LeaseEnd> Ends) : LeaseEffect;
-
     /// <summary>Pass this to the shards, so that they submit the ends that the holder has missed while it was silent.</summary>
     internal sealed record HolderResponded(NodeId Holder) : LeaseEffect;
 

@@ -12,15 +12,10 @@ public abstract record LeaseInput : IPartMessage
     private LeaseInput() { }
 
     /// <summary>A peer is up: it is new, or it has returned from down. A suspect peer is still up here.</summary>
-    public sealed record PeerUp(NodeId Peer) : LeaseInput
-    {
-        /// <summary>Whether it runs 0.12. See <see cref="OlderPeerClock"/>.</summary>
-        public bool IsOlder { get; init; }
-    }
+    public sealed record PeerUp(NodeId Peer) : LeaseInput;
 
     /// <summary>A peer is down or removed, or now has a new node id (incarnation).</summary>
-    /// <param name="MayReturn">Whether the same process may come back. If not, the core forgets the peer completely.</param>
-    public sealed record PeerGone(NodeId Peer, bool MayReturn = true) : LeaseInput;
+    public sealed record PeerGone(NodeId Peer) : LeaseInput;
 
     /// <summary>A local caller wants to renew or end leases. <see cref="LeaseEffect.RequestCompleted"/> answers with its number.</summary>
     /// <param name="Calls">The calls, which must fit into one message: see <see cref="LeaseCore.Split"/>.</param>
@@ -33,7 +28,7 @@ public abstract record LeaseInput : IPartMessage
     /// These leases were ended through this node, and the holder has missed that. The core resends the ends until the holder answers or
     /// goes away. The holder keeps any lease that it has tracked or renewed since the end.
     /// </summary>
-    public sealed record ResendLeaseEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : LeaseInput;
+    internal sealed record ResendLeaseEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : LeaseInput;
 
     /// <summary>The shards have carried out <see cref="LeaseEffect.Serve"/>, so the core can answer the requesting node.</summary>
     /// <param name="Results">In the order of the calls; default if a shard has failed and the outcome is unknown.</param>

@@ -13,8 +13,8 @@ public abstract record LeaseMessage
     /// <param name="Token">Repeated in the answer.</param>
     public sealed record LeaseRequest(ulong Token, ImmutableArray<LeaseCall> Calls) : LeaseMessage
     {
-        /// <summary>The sender's lease clock; the default if it runs 0.12.</summary>
-        public MonotonicTime Clock { get; init; }
+        /// <summary>The sender's lease clock.</summary>
+        internal LeaseStamp Clock { get; init; }
     }
 
     /// <summary>
@@ -28,6 +28,6 @@ public abstract record LeaseMessage
     /// The result of each call, in the order of the request. A result is <see cref="TrackStatus.NotTracked"/> if the node does not hold the
     /// lease.
     /// </summary>
-    /// <param name="Clock">The holder's lease clock after the calls, or its monotonic clock if it runs 0.12.</param>
-    public sealed record LeaseAnswer(ulong Token, ImmutableArray<TrackResult> Results, MonotonicTime Clock) : LeaseMessage;
+    /// <param name="Clock">The holder's lease clock after the calls.</param>
+    internal sealed record LeaseAnswer(ulong Token, ImmutableArray<TrackResult> Results, LeaseStamp Clock) : LeaseMessage;
 }

@@ -13,19 +13,19 @@ internal sealed class OwnerWrite(
     WriteSteps node,
     IReadOnlyList<WriteOperation> operations,
     TrackResult?[] results,
-    MonotonicTime began = default
+    LeaseStamp? began = null
 )
 {
     private static readonly TrackResult Unanswered = new(TrackStatus.Unanswered, null);
 
     private readonly SortedSet<(int Index, NodeId Holder)> _asked = [];
-    private MonotonicTime _began = began;
+    private LeaseStamp? _began = began;
 
     // The ends that have found no local copy, and so are not remembered yet.
     private List<int>? _endsElsewhere;
 
-    // A call that stays on this node does not read the clock, which a node that is starting may still have to set.
-    private MonotonicTime Began => _began = _began == default ? node.Clock.Next() : _began;
+    // A track that stays on this node does not need it.
+    private LeaseStamp Began => _began ??= node.Clock.Next();
 
     private IEnumerable<int> Indexes => Enumerable.Range(0, operations.Count);
 
@@ -39,13 +39,6 @@ internal sealed class OwnerWrite(
             yield return step;
         if (_endsElsewhere is not { Count: > 0 } ends)
             yield break;
-
-        // A holder's answer can have shown that this node's clock was far behind, so that the end looked too old.
-        if (node.Clock.Rebase(Began) is var rebased && rebased != Began)
-        {
-            _began = rebased;
-            _asked.Clear();
-        }
 
         var remember = new WriteStep.Local([
             .. ends.Select(index => new WriteOperation.EndLease(operations[index].Id) { NotAfter = Began }),
@@ -169,7 +162,7 @@ internal sealed class OwnerWrite(
             if (operations[index] is not WriteOperation.Renew renew)
                 continue;
 
-            var (id, @ref, _, _, lease) = renew;
+            var (id, @ref, _, lease) = renew;
             var track = new WriteOperation.Track(id, @ref, copy.Meta, copy.LeaveGrace, OrUpdate: false, lease, renew.Since);
             var predecessor = new Predecessor(copy) { SuppliesMeta = true };
             var takeover = new WriteStep.Local([Takeover(track with { IsInvisible = renew.IsInvisible }, predecessor)]);
@@ -183,7 +176,7 @@ internal sealed class OwnerWrite(
         track with
         {
             Predecessor = predecessor,
-            NotAfter = predecessor.HasEnded ? MonotonicTime.Never : Began + LeaseClock.CallDelayMax,
+            NotAfter = predecessor.HasEnded ? null : Began + LeaseClock.CallDelayMax,
         };
 
     private LeaseCall CallOf(WriteOperation operation) => LeaseCall.Of(operation)! with { NotAfter = Began + LeaseClock.CallDelayMax };

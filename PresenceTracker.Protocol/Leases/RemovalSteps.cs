@@ -71,7 +71,7 @@ internal sealed class RemovalSteps
 
     private static (PresenceId, string) KeyOf(Presence presence) => (presence.Id, presence.Node.Address);
 
-    private bool IsEarlierLease(Presence presence) => presence.Stamps.IsKnown && presence.Stamps.Renewal < _call.Began;
+    private bool IsEarlierLease(Presence presence) => presence.Term > 0 && presence.Stamps.Renewal < _call.Began;
 
     private IEnumerable<WriteStep> End(List<Presence> presences, List<(Presence, TrackResult?)> outcomes)
     {

@@ -11,7 +11,7 @@ public abstract record MembershipMessage
     private MembershipMessage() { }
 
     /// <summary>In a handshake, a ping or an ack, a reading of the sender's <see cref="LeaseClock"/>. Otherwise the default.</summary>
-    public MonotonicTime Clock { get; init; }
+    internal LeaseStamp Clock { get; init; }
 
     /// <summary>The first message between two nodes. It carries the sender's identity and the settings that must match.</summary>
     /// <param name="Target">The address that was dialed, so that the response can be matched to it.</param>

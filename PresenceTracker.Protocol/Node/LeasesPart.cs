@@ -16,8 +16,6 @@ namespace PresenceTracker.Protocol.Node;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount, Func<string> nextRef)
 {
-    private const uint FirstReleaseWithLeaseClock = 13;
-
     private readonly LeaseCore _core = new(options, self.Incarnation.ProcessId);
     private readonly List<LeaseEffect> _effects = [];
     private readonly LookupTable<ulong, OnCompleted> _callbacks = new();
@@ -41,7 +39,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                 break;
             case SendHandoverMessage(var to, var handover):
                 if (_core.IsPeer(to))
-                    context.Execute(new LeaseEffect.SendMessage(to, handover));
+                    Execute(new LeaseEffect.SendMessage(to, handover), context);
                 break;
             case RelayedStep relayed:
                 Relay(relayed, context);
@@ -77,15 +75,12 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     private static ImmutableArray<LeaseInput> InputsOf(MembershipEffect effect) =>
         effect switch
         {
-            MembershipEffect.NodeLive(var record) => [PeerUp(record)],
+            MembershipEffect.NodeLive(var record) => [new LeaseInput.PeerUp(record.Node)],
             MembershipEffect.NodeDown(var peer) => [new LeaseInput.PeerGone(peer)],
-            MembershipEffect.NodeRemoved(var peer, _) => [new LeaseInput.PeerGone(peer, MayReturn: false)],
-            MembershipEffect.NodeRenamed(var old, var record) => [new LeaseInput.PeerGone(old), PeerUp(record)],
+            MembershipEffect.NodeRemoved(var peer, _) => [new LeaseInput.PeerGone(peer)],
+            MembershipEffect.NodeRenamed(var old, var record) => [new LeaseInput.PeerGone(old), new LeaseInput.PeerUp(record.Node)],
             _ => [],
         };
-
-    private static LeaseInput.PeerUp PeerUp(NodeRecord record) =>
-        new(record.Node) { IsOlder = record.Release < FirstReleaseWithLeaseClock };
 
     private void PassToShard(NodeId from, HandoverMessage message, IPartContext context)
     {
@@ -133,6 +128,10 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     {
         switch (effect)
         {
+            case LeaseEffect.SendMessage:
+                Clock.Share();
+                context.Execute(effect);
+                break;
             case LeaseEffect.ScheduleTimer(var token, var after):
                 context.Schedule(new LeaseInput.AnswerOverdue(token), after);
                 break;

@@ -18,7 +18,7 @@ public sealed class MonitorPart(MembershipOptions options, NodeId self, Prng prn
     {
         Core.Handle(input, context.Now, _effects);
         if (input is MembershipInput.MessageReceived(var from, var received) && Core.HasMemberAt(from))
-            Clock.Observe(received.Clock);
+            Clock.Synchronize(received.Clock);
 
         foreach (var effect in _effects)
         {
@@ -28,7 +28,7 @@ public sealed class MonitorPart(MembershipOptions options, NodeId self, Prng prn
                     context.Schedule(new MembershipInput.TimerFired(timer), after);
                     break;
                 case MembershipEffect.SendMessage send when CarriesClock(send.Message):
-                    context.Execute(send with { Message = send.Message with { Clock = Clock.Next() } });
+                    context.Execute(send with { Message = send.Message with { Clock = Clock.Announce() } });
                     break;
                 case MembershipEffect.SendMessage or MembershipEffect.ReportViolation:
                     context.Execute(effect);
@@ -47,5 +47,5 @@ public sealed class MonitorPart(MembershipOptions options, NodeId self, Prng prn
     // A newcomer first waits for the cluster's time.
     private bool CarriesClock(MembershipMessage message) =>
         message is MembershipMessage.Welcome
-        || (message is MembershipMessage.Hello or MembershipMessage.Ping or MembershipMessage.Ack && Clock.IsInUse);
+        || (message is MembershipMessage.Hello or MembershipMessage.Ping or MembershipMessage.Ack && Clock.IsAnnounced);
 }

@@ -32,7 +32,7 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
     public IEnumerable<WriteStep> CallHolders(HolderCall holderCall, IReadOnlyList<Presence> presences, TrackResult?[] results)
     {
         presences = [.. presences.Select(AtCurrentHolder)];
-        var callsToHolders = presences.Select((presence, index) => (index, presence.Node, LeaseCall.End(presence.Id)));
+        var callsToHolders = presences.Select((presence, index) => (index, presence.Node, CallFor(presence)));
         if (WriteStep.AtHolders.Of(callsToHolders, holderCall) is not { } atHolders)
             yield break;
 
@@ -42,14 +42,10 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
             yield break;
 
         // First fallback: end the unanswered leases with plain lease requests. This node remembers such an end, and sends it to a
-        // disconnected holder when it returns. The same applies if this node's clock was far behind, so that the call looked too old.
-        var began = Clock.Rebase(holderCall.Began);
+        // disconnected holder when it returns.
+        var began = holderCall.Began;
         var ends = presences.Select(presence => WriteOperation.EndOf(presence.Id) with { NotAfter = began }).ToList();
-        var unanswered = Enumerable
-            .Range(0, ends.Count)
-            .Where(index => ends[index] is WriteOperation.EndLease)
-            .Where(index => results[index] is null || (results[index]?.Status == TrackStatus.AlreadyTracked && began != holderCall.Began))
-            .ToList();
+        var unanswered = Enumerable.Range(0, ends.Count).Where(i => ends[i] is WriteOperation.EndLease && results[i] is null).ToList();
         var ended = new TrackResult?[unanswered.Count];
         foreach (var step in new OwnerWrite(this, [.. unanswered.Select(index => ends[index])], ended, began).AsListed())
             yield return step;
@@ -63,7 +59,7 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
         var calls =
             from node in live.Except(held.Select(index => presences[index].Node))
             from index in held
-            select (index, node, LeaseCall.End(presences[index].Id));
+            select (index, node, CallFor(presences[index]));
         if (WriteStep.AtHolders.Of(calls, holderCall with { Action = HolderAction.Remove }) is not { } atAll)
             yield break;
 
@@ -78,6 +74,8 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
     internal IEnumerable<Presence> Listed(PresenceId id) => listed(id);
 
     internal bool IsSelf(NodeId node) => node.Address == directory.Self.Address;
+
+    private static LeaseCall CallFor(Presence presence) => new LeaseCall.End(presence.Id);
 
     /// <summary>A lease moves without an event, so a subscriber's copy can name a node that has handed it over since.</summary>
     private Presence AtCurrentHolder(Presence presence) =>

@@ -202,7 +202,7 @@ public sealed class Presence
     [EditorBrowsable(EditorBrowsableState.Never)]
     public PresenceId Id => new(Topic, Key, Owner);
 
-    /// <summary>For a lease, its holder's stamps when it wrote this version. Later writes that changed nothing are not included.</summary>
+    /// <summary>For a lease, lower bounds of its holder's stamps. Later writes that changed nothing are not included.</summary>
     internal LeaseStamps Stamps
     {
         get => Term > 0 ? LeaseStamps.Read(_text.AsSpan(TermStart + sizeof(int))) : default;

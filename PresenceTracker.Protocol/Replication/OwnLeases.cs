@@ -39,7 +39,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
 
     public bool Keeps(Presence own, Presence newer, bool isNew)
     {
-        var hasLaterWrite = Lacks(newer.Stamps, StampsOf(own.Id));
+        var hasLaterWrite = !newer.Stamps.Covers(StampsOf(own.Id));
 
         // A stopping node does not reclaim a lease that is moving. Its offer carries the writes instead.
         if (Handover?.IsMoving(own.Id, isNew) == true)
@@ -62,39 +62,42 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
             return null;
 
         // The write keeps its place in the order, however long it waits.
-        var stamped = operation with { NotAfter = StampOf(operation) };
-        var expected = Handover.Postponed.TryAdd(stamped, set.GetLocal(operation.Id));
+        var stamp = StampOf(operation);
+        var expected = Handover.Postponed.TryAdd(operation with { NotAfter = stamp }, set.GetLocal(operation.Id));
         if (expected is not null && operation is WriteOperation.EndLease)
-            ends.Remember(new LeaseEnd(operation.Id, stamped.NotAfter), now);
+            ends.Remember(new LeaseEnd(operation.Id, stamp), now);
         return expected;
     }
 
     public TrackResult Track(WriteOperation.Track track, MonotonicTime now)
     {
         var stamp = StampOf(track);
-        if (set.GetLocal(track.Id) is not null)
-            return TrackAgain(track, stamp, now);
+        if (set.GetLocal(track.Id) is { } own)
+            return TrackAgain(own, track, stamp, now);
 
         // A takeover has waited for a silent holder, and an end that began in the meantime follows it.
         var endedAt = ends.After(track.Id, renewal: default, now)?.At ?? default;
         if (endedAt > stamp)
             return new TrackResult(TrackStatus.Tracked, track.Ref);
 
-        // The default visibility is no write, so it must not show a user that an unknown copy hides.
-        var (term, stamps) = (set.NextTerm(track.Id), new LeaseStamps(stamp, stamp, track.IsInvisible is null ? endedAt : stamp));
+        // The default visibility dates from the last end, so it does not show a user that a later copy hides.
+        var lease = LeaseRegisters.Of(track, stamp, writesMeta: track.Predecessor?.SuppliesMeta != true, now);
+        if (track.IsInvisible is null)
+            lease = lease with { Stamps = lease.Stamps with { Visibility = endedAt } };
         if (track.Predecessor is { Copy: var copy } predecessor)
         {
             // A lease whose holder has missed its end passes nothing on, and a change of visibility does not bring it back.
-            if (!copy.Stamps.IsKnown || copy.Stamps.Renewal >= endedAt)
-                (track, stamps) = Inherit(track, stamps, copy, predecessor.SuppliesMeta);
+            if (copy.Stamps.Renewal >= endedAt)
+                lease = LeaseRegisters.Of(copy).Merge(lease);
             else if (predecessor.SuppliesMeta)
                 return NotTracked;
         }
 
+        var term = set.NextTerm(track.Id);
         if (Handover?.Covers(track.Id) == true)
-            (track, term, stamps) = AsProvisional(track, term, stamps, now);
-        _held[track.Id] = new HeldLease(now, track.Lease, stamps);
-        return set.Track(track, term);
+            (track, term, lease) = AsProvisional(track, term, lease, now);
+        _held[track.Id] = lease.Held;
+        return set.Track(track with { Meta = lease.Meta, IsInvisible = lease.IsInvisible }, term);
     }
 
     public TrackResult Renew(WriteOperation.Renew renew, MonotonicTime now)
@@ -107,7 +110,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         {
             IsInvisible = renew.IsInvisible,
         };
-        return TrackAgain(track, StampOf(renew), now);
+        return TrackAgain(own, track, StampOf(renew), now);
     }
 
     /// <summary>Updates a presence of any owner.</summary>
@@ -115,10 +118,11 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
     {
         if (_held.Count > 0 && set.GetLocal(update.Id) is { Term: > 0 } own && (update.ExpectedRef ?? own.Ref) == own.Ref)
         {
-            var (held, stamp) = (Find(update.Id)!, StampOf(update));
-            if (stamp < held.Stamps.Meta)
+            var write = new LeaseRegisters(new LeaseStamps { Meta = StampOf(update) }) { Meta = update.Meta };
+            var lease = RegistersOf(own).Merge(write);
+            _held[update.Id] = lease.Held;
+            if (lease.Stamps.Meta != write.Stamps.Meta)
                 return new TrackResult(TrackStatus.Unchanged, own.Ref);
-            _held[update.Id] = held with { Stamps = held.Stamps with { Meta = stamp } };
         }
 
         return set.Update(update.Id, update.Ref, update.Meta, update.ExpectedRef);
@@ -131,48 +135,40 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         if (set.GetLocal(id) is not { } own || set.Listing.NewestOf(id) == own || Handover?.IsMoving(id, isNew: false) == true)
             return NotTracked;
 
-        var content = LeaseContent.Of(own, StampsOf(id));
+        var lease = RegistersOf(own);
         foreach (var copy in set.Listing.WithId(id))
-            content = content.Merge(LeaseContent.Of(copy, copy.Stamps));
-        _held[id] = Find(id)! with { Stamps = content.Stamps };
-        return set.Rewrite(own, content.LooksLike(own) ? own.Ref : reclaim.Ref, content, set.NextTerm(id));
+            lease = lease.Merge(LeaseRegisters.Of(copy));
+        _held[id] = lease.Held;
+        return set.Rewrite(own, lease.LooksLike(own) ? own.Ref : reclaim.Ref, lease, set.NextTerm(id));
     }
 
     public TrackResult TakeOver(WriteOperation.TakeOver takeOver, MonotonicTime now)
     {
-        var (id, lease) = (takeOver.Id, takeOver.Lease);
-        var renewedAt = new MonotonicTime(Math.Min(lease.ExpiresAt.Ticks - lease.Duration.Ticks, now.Ticks));
-        clock.Observe(lease.Stamps.Latest);
-        var stamps = lease.Stamps.IsKnown ? lease.Stamps : LeaseStamps.All(clock.Next() + (renewedAt - now));
+        var (id, offer) = (takeOver.Id, takeOver.Lease);
+        clock.Observe(offer.Stamps.Latest);
         var (earlier, newest) = (set.GetLocal(id), set.Listing.NewestOf(id));
 
         // An expired lease still replaces the copy of an earlier offer, which would otherwise outlast the last renewal.
-        var hasEnded = (lease.ExpiresAt <= now && earlier is null) || ends.After(id, clock.Rebase(stamps.Renewal), now) is not null;
-        var hasNewerHolder = newest?.Term > lease.Term && !Lacks(newest == earlier ? StampsOf(id) : newest.Stamps, lease.Stamps);
+        var hasEnded = (offer.ExpiresAt <= now && earlier is null) || ends.After(id, offer.Stamps.Renewal, now) is not null;
+        var hasNewerHolder = newest?.Term > offer.Term && (newest == earlier ? StampsOf(id) : newest.Stamps).Covers(offer.Stamps);
         if (now > takeOver.Until || hasEnded || hasNewerHolder)
             return NotTracked;
 
-        var (content, held) = (new LeaseContent(lease.Meta, lease.IsInvisible, lease.Since, stamps), Find(id));
+        var lease = LeaseRegisters.Of(offer, now);
         if (earlier is not null)
-            content = content.Merge(LeaseContent.Of(earlier, held!.Stamps));
+            lease = RegistersOf(earlier).Merge(lease);
 
         // The offer can arrive before the sender's presence, so this node may not know its term, and may still have an older presence.
-        var term = (int)Math.Clamp(lease.Term + 1L + lease.Retries, set.NextTerm(id), int.MaxValue);
-        _held[id] =
-            earlier is not null && held!.Stamps.Renewal >= stamps.Renewal
-                ? held with
-                {
-                    Stamps = content.Stamps with { Renewal = held.Stamps.Renewal },
-                }
-                : new HeldLease(renewedAt, lease.Duration, content.Stamps);
+        var term = (int)Math.Clamp(offer.Term + 1L + offer.Retries, set.NextTerm(id), int.MaxValue);
+        _held[id] = lease.Held;
         _inherited[id] = true;
-        UntrackMoved(id, CauseOfReplacement(content.IsInvisible));
+        UntrackMoved(id, CauseOfReplacement(lease.IsInvisible));
         silentOwners.OnEnded(id, now);
 
         // If readers have just seen a copy leave, its successor must not join with the same ref.
-        var @ref = (earlier is null ? lease.Ref : null) ?? takeOver.Ref;
-        var track = new WriteOperation.Track(id, @ref, content.Meta, lease.LeaveGrace, OrUpdate: false, lease.Duration, content.Since);
-        return set.Track(track with { IsInvisible = content.IsInvisible }, term);
+        var @ref = (earlier is null ? offer.Ref : null) ?? takeOver.Ref;
+        var track = new WriteOperation.Track(id, @ref, lease.Meta, offer.LeaveGrace, OrUpdate: false, lease.Duration, lease.Since);
+        return set.Track(track with { IsInvisible = lease.IsInvisible }, term);
     }
 
     /// <returns><c>AlreadyTracked</c> if the local presence stays.</returns>
@@ -211,15 +207,15 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
             return new TrackResult(TrackStatus.AlreadyTracked, own.Ref);
 
         var arrival = clock.Next();
-        var ended = new LeaseEnd(end.Id, MonotonicTime.Min(arrival, end.NotAfter));
+        var ended = new LeaseEnd(end.Id, arrival.AtMost(end.NotAfter));
         if (own is not null)
             ends.RememberAndSend(ended, now);
-        else if (!end.IsFirstAttempt && end.NotAfter != default)
+        else if (!end.IsFirstAttempt)
             ends.Remember(ended, now);
 
         // The user was last seen when the lease ended on the other node.
-        if (own is not null && arrival - end.NotAfter > LateEnd)
-            silentOwners.Add(end.Id, now + (end.NotAfter - arrival));
+        if (own is not null && arrival - ended.At > LateEnd)
+            silentOwners.Add(end.Id, now + (ended.At - arrival));
         return set.Untrack(end.Id, end.Text is null ? RemovalCause.Untracked : RemovalCause.Removed, end.Text);
     }
 
@@ -254,25 +250,9 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
     // The reason must not reveal an invisible successor.
     private static RemovalCause CauseOfReplacement(bool isInvisible) => isInvisible ? RemovalCause.Untracked : RemovalCause.Replaced;
 
-    // Without stamps, only the terms decide.
-    private static bool Lacks(LeaseStamps copy, LeaseStamps writes) => copy.IsKnown && !copy.Covers(writes);
+    private LeaseRegisters RegistersOf(Presence own) => LeaseRegisters.Of(own, Find(own.Id)!);
 
-    // An inherited part keeps its stamp, so that it cannot win over a later write on a third node.
-    private static (WriteOperation.Track, LeaseStamps) Inherit(
-        WriteOperation.Track track,
-        LeaseStamps stamps,
-        Presence copy,
-        bool takesMeta
-    )
-    {
-        if (takesMeta)
-            (track, stamps) = (track with { Meta = copy.Meta }, stamps with { Meta = copy.Stamps.Meta });
-        if (track.IsInvisible is null)
-            (track, stamps) = (track with { IsInvisible = copy.IsInvisible }, stamps with { Visibility = copy.Stamps.Visibility });
-        return (track, stamps);
-    }
-
-    private MonotonicTime StampOf(WriteOperation operation) => MonotonicTime.Min(clock.Next(), operation.NotAfter);
+    private LeaseStamp StampOf(WriteOperation operation) => clock.Next().AtMost(operation.NotAfter);
 
     /// <summary>False for a renewal that comes too late, and for an expiry or an end that a renewal has overtaken.</summary>
     private bool HasEffect(WriteOperation operation) =>
@@ -280,18 +260,17 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         {
             WriteOperation.Renew renew => !renew.IsOverdue(clock),
             WriteOperation.Expire expire => !(Find(expire.Id)?.RenewedAt > expire.RenewedAt),
-            WriteOperation.EndLease end => clock.Rebase(StampsOf(end.Id).Renewal) < end.NotAfter,
+            WriteOperation.EndLease { NotAfter: { } notAfter } => StampsOf(operation.Id).Renewal < notAfter,
             _ => true,
         };
 
-    private TrackResult TrackAgain(WriteOperation.Track track, MonotonicTime stamp, MonotonicTime now)
+    private TrackResult TrackAgain(Presence own, WriteOperation.Track track, LeaseStamp stamp, MonotonicTime now)
     {
-        var held = Find(track.Id)!;
-        var (renewal, meta, visibility) = held.Stamps;
-        var (setsMeta, setsVisibility) = (track.OrUpdate && stamp > meta, track.IsInvisible is not null && stamp > visibility);
-        var stamps = new LeaseStamps(MonotonicTime.Max(stamp, renewal), setsMeta ? stamp : meta, setsVisibility ? stamp : visibility);
-        _held[track.Id] = stamp > renewal ? new HeldLease(now, track.Lease, stamps) : held with { Stamps = stamps };
+        var before = RegistersOf(own);
+        var lease = before.Merge(LeaseRegisters.Of(track, stamp, writesMeta: track.OrUpdate, now));
+        _held[track.Id] = lease.Held;
 
+        var (setsMeta, setsVisibility) = (lease.Stamps.Meta != before.Stamps.Meta, lease.Stamps.Visibility != before.Stamps.Visibility);
         var result = set.Track(track with { OrUpdate = setsMeta, IsInvisible = setsVisibility ? track.IsInvisible : null });
         return track.OrUpdate && result.Status == TrackStatus.AlreadyTracked ? result with { Status = TrackStatus.Unchanged } : result;
     }
@@ -312,10 +291,10 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
     }
 
     // A stopping node's new presence lasts only until a peer has the lease, and the node may withdraw at any moment.
-    private (WriteOperation.Track, int Term, LeaseStamps) AsProvisional(
+    private (WriteOperation.Track, int Term, LeaseRegisters) AsProvisional(
         WriteOperation.Track track,
         int term,
-        LeaseStamps stamps,
+        LeaseRegisters lease,
         MonotonicTime now
     )
     {
@@ -326,15 +305,15 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
             || listed.Node == ended
             || ends.After(track.Id, listed.Stamps.Renewal, now) is not null
         )
-            return (track, term, stamps);
+            return (track, term, lease);
 
         // This is a renewal: the holder was silent, or the caller chose this node just before it released the lease.
-        (track, stamps) = Inherit(track, stamps, listed, takesMeta: !track.OrUpdate);
-        if (track.IsInvisible != listed.IsInvisible)
-            return (track, term, stamps);
+        lease = LeaseRegisters.Of(listed).Merge(track.OrUpdate ? lease : lease with { Stamps = lease.Stamps with { Meta = default } });
+        if (lease.IsInvisible != listed.IsInvisible)
+            return (track, term, lease);
 
         // With a lower term, the holder keeps the lease, and the renewal is relayed to it.
         var staysThere = listed.Term > 1 && !set.Listing.IsInLeaveGrace(listed);
-        return (track with { Since = listed.SinceUnixSeconds }, staysThere ? listed.Term - 1 : term, stamps);
+        return (track with { Since = listed.SinceUnixSeconds }, staysThere ? listed.Term - 1 : term, lease);
     }
 }

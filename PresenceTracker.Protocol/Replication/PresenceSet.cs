@@ -139,7 +139,7 @@ public sealed class PresenceSet
             : new TrackResult(TrackStatus.NotTracked, null);
 
     /// <summary>Gives a lease of this node a higher term and this content.</summary>
-    internal TrackResult Rewrite(Presence own, string @ref, LeaseContent content, int term) =>
+    internal TrackResult Rewrite(Presence own, string @ref, LeaseRegisters content, int term) =>
         content.IsInvisible == own.IsInvisible
             ? Replace(own, @ref, content.Meta, own.LeaveGrace, term: term)
             : ToggleVisibility(own, @ref, content.Meta, own.LeaveGrace, content.Since, term);

@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// Remembers the ends of leases, and repeats one when an older copy of its lease appears. That happens if the copy's holder was
 /// unreachable, or if its track had not been replicated yet.
 /// </summary>
-internal sealed class RepeatedEnds(PresenceSet set, LeaseClock clock, ReplicationOptions options)
+internal sealed class RepeatedEnds(PresenceSet set, ReplicationOptions options)
 {
     private readonly EndedLeases _ended = new(options.EndedLeasesMax, options.EndedLeasesKeptFor);
 
@@ -32,8 +32,8 @@ internal sealed class RepeatedEnds(PresenceSet set, LeaseClock clock, Replicatio
     }
 
     /// <summary>Returns the lease's remembered end, if that is later than the renewal.</summary>
-    public LeaseEnd? After(PresenceId id, MonotonicTime renewal, MonotonicTime now) =>
-        _ended.EndOf(id, now) is { } ended && clock.Rebase(ended) is var at && at > renewal ? new LeaseEnd(id, at) : null;
+    public LeaseEnd? After(PresenceId id, LeaseStamp renewal, MonotonicTime now) =>
+        _ended.EndOf(id, now) is { } at && at > renewal ? new LeaseEnd(id, at) : null;
 
     /// <summary>
     /// Handles a node that responds again, has returned or has raised its incarnation. Resends the ends of the leases that it was last

@@ -37,8 +37,8 @@ public sealed record ReplicaChanges(
     public bool IsDelta => !Removals.IsDefault;
 
     /// <summary>The latest write to a lease among the entries; the default if there is none.</summary>
-    internal MonotonicTime LatestStamp() =>
-        Entries.Aggregate(default(MonotonicTime), (latest, entry) => MonotonicTime.Max(latest, entry.Stamps.Latest));
+    internal LeaseStamp LatestStamp() =>
+        Entries.Aggregate(default(LeaseStamp), (latest, entry) => LeaseStamp.Max(latest, entry.Stamps.Latest));
 
     /// <summary>Whether the fields are consistent, so that applying the message breaks no invariant of the receiver.</summary>
     /// <param name="shardCount">The cluster's shard count; null to accept a topic in any shard.</param>

@@ -42,7 +42,7 @@ public sealed class ReplicationCore
 
         // A later epoch publishes its state under a higher version, even if that state is empty.
         Set = new PresenceSet(self, options.Set, self.Epoch == 0 ? before.Version : before.Version + 1) { FlushedTo = 0 };
-        _ends = new RepeatedEnds(Set, clock, options);
+        _ends = new RepeatedEnds(Set, options);
         Set.Listing.Holder = Leases = new OwnLeases(Set, _silentOwners, _ends, clock);
         _pausedGraces = new PausedLeaveGraces(Set);
         _returning = new ReturningNodes(Set, options.ShowReturnedAfter, _tokens);

@@ -39,7 +39,7 @@ public abstract record ReplicationEffect : IPartMessage
     /// <summary>
     /// Have the lease core ask that node to end these leases. They were ended while it was unreachable, and it may still hold them.
     /// </summary>
-    public sealed record ResendLeaseEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : ReplicationEffect;
+    internal sealed record ResendLeaseEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : ReplicationEffect;
 
     /// <summary>Write a <see cref="WriteOperation.Reclaim"/> for each of these local leases.</summary>
     internal sealed record ReclaimLeases(ImmutableArray<PresenceId> Ids) : ReplicationEffect;

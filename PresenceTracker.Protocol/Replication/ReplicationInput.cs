@@ -1,5 +1,4 @@
 using PresenceTracker.Protocol.Gossip;
-using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.Protocol.Replication;
@@ -58,9 +57,6 @@ public abstract record ReplicationInput : IPartMessage
         /// </summary>
         public DepartureHold? Hold { get; init; }
     }
-
-    [Obsolete("Not used. A shard remembers an end even after a later renewal.")]
-    public sealed record EndedLeaseRenewed(LeaseEnd End) : ReplicationInput;
 
     /// <summary>A node that has not answered an end responds again, without having been marked down.</summary>
     internal sealed record HolderResponded(NodeId Holder) : ReplicationInput;

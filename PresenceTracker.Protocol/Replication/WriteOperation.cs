@@ -16,10 +16,10 @@ public abstract record WriteOperation(PresenceId Id)
     public const string LeasePrefix = "lease:";
 
     /// <summary>
-    /// A write to a lease counts from its arrival at the shard, but at the latest from this time on the lease clock. It changes nothing
-    /// that was written afterwards.
+    /// A write to a lease counts from its arrival at the shard, but at the latest from this time. It changes nothing that was written
+    /// afterwards. Null for a call that began on this node just now.
     /// </summary>
-    internal MonotonicTime NotAfter { get; init; } = MonotonicTime.Never;
+    internal LeaseStamp? NotAfter { get; init; }
 
     /// <summary>Returns the operation that ends a presence of any owner. A lease must also end on other, even unreachable, nodes.</summary>
     /// <param name="text">The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</param>
@@ -63,11 +63,12 @@ public abstract record WriteOperation(PresenceId Id)
 
     /// <summary>Renews a lease. Nothing changes if this node does not hold the lease.</summary>
     /// <param name="Meta">Null leaves the meta as it is.</param>
-    /// <param name="Until">A renewal that arrives after this time on the lease clock has no effect. Null means no deadline.</param>
     /// <param name="Lease">As in <see cref="Track"/>.</param>
-    public sealed record Renew(PresenceId Id, string Ref, Meta? Meta, MonotonicTime? Until = null, TimeSpan Lease = default)
-        : WriteOperation(Id)
+    public sealed record Renew(PresenceId Id, string Ref, Meta? Meta, TimeSpan Lease = default) : WriteOperation(Id)
     {
+        /// <summary>A renewal that arrives after this time has no effect. Null means no deadline.</summary>
+        internal LeaseStamp? Until { get; init; }
+
         /// <summary>The requested visibility; null keeps the current one.</summary>
         public bool? IsInvisible { get; init; }
 
@@ -109,9 +110,6 @@ public abstract record WriteOperation(PresenceId Id)
         /// <summary>Whether the caller sends the end again if this node does not hold the lease. It is then not remembered yet.</summary>
         internal bool IsFirstAttempt { get; init; }
     }
-
-    [Obsolete("Not used. A repeated end is an EndLease.")]
-    public sealed record EndLeaseAgain(PresenceId Id, MonotonicTime UnrenewedSince) : WriteOperation(Id);
 
     /// <param name="Text">The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</param>
     public sealed record Untrack(PresenceId Id, RemovalCause Cause, string? Text = null) : WriteOperation(Id);

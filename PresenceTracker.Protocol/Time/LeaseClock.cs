@@ -5,12 +5,12 @@ namespace PresenceTracker.Protocol.Time;
 /// later reading from a peer. Two nodes therefore differ by at most the delay of a message, and not at all if their wall clocks agreed.
 /// </summary>
 /// <remarks>
-/// These are the physical clocks of Lamport (1978). Deviation: a node that has not used its clock yet also moves it back, so that a
-/// newcomer with a wrong wall clock does not move the cluster's. Thread-safe.
+/// These are the physical clocks of Lamport (1978). Deviation: a newcomer takes its first peer's time, also an earlier one, so that a wrong
+/// wall clock does not move the cluster's time. The stamps that it has issued move with it: see <see cref="LeaseStamp"/>. Thread-safe.
 /// </remarks>
 /// <param name="start">The wall clock's time.</param>
 /// <param name="elapsed">Returns the monotonic time since <paramref name="start"/>.</param>
-internal sealed class LeaseClock(MonotonicTime start, Func<TimeSpan> elapsed)
+internal sealed class LeaseClock(LeaseStamp start, Func<TimeSpan> elapsed)
 {
     /// <summary>
     /// A call counts from its arrival at the holder, so that no clock decides between calls that meet there. A call that is delayed counts
@@ -19,64 +19,88 @@ internal sealed class LeaseClock(MonotonicTime start, Func<TimeSpan> elapsed)
     public static readonly TimeSpan CallDelayMax = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The latest reading that a clock follows. It is thousands of years away, and as far from <see cref="StampMax"/>.</summary>
-    public static readonly MonotonicTime ReadingMax = new(long.MaxValue / 4);
+    public static readonly LeaseStamp ReadingMax = new(long.MaxValue / 4);
 
-    public static readonly MonotonicTime StampMax = new(long.MaxValue / 2);
+    public static readonly LeaseStamp StampMax = new(long.MaxValue / 2);
 
-    // A longer step is no correction of drift: the node has met a cluster that started from another wall clock.
-    private static readonly TimeSpan CorrectionMax = TimeSpan.FromSeconds(1);
+    // A newcomer attributes a smaller lead over its first peer to the delay of the message, which is long while a process starts.
+    private static readonly TimeSpan HandshakeDelayMax = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
-    private MonotonicTime _start = start;
-    private MonotonicTime _latest;
-    private (MonotonicTime From, TimeSpan By) _step;
+    private long _start = start.Ticks;
+    private long _latest;
+
+    // Null once the stamps are final.
+    private ClockCorrection? _correction = new();
 
     /// <summary>Creates a clock that only counts, for a part that runs without a node.</summary>
     public LeaseClock()
-        : this(default, () => TimeSpan.Zero) { }
+        : this(default, () => TimeSpan.Zero) => Share();
 
-    /// <summary>Whether the clock has issued or observed a reading. From then on, it never goes back.</summary>
-    public bool IsInUse
+    /// <summary>Whether a peer may know this clock's time. From then on, it never goes back.</summary>
+    public bool IsAnnounced
     {
         get
         {
             lock (_gate)
-                return _latest != default;
+                return _correction is not { MayBeNegative: true };
         }
     }
 
-    /// <summary>Returns a time after every reading that this clock has issued or observed.</summary>
-    public MonotonicTime Next()
+    /// <summary>Returns a stamp after every one that this clock has issued or observed.</summary>
+    public LeaseStamp Next()
     {
         lock (_gate)
-            return _latest = MonotonicTime.Max(_start + elapsed(), _latest + TimeSpan.FromTicks(1));
+            return new(_latest = Math.Max(_start + elapsed().Ticks, _latest + 1), _correction);
     }
 
-    /// <summary>Takes a reading from a peer's message. An absent or impossible one changes nothing.</summary>
-    public void Observe(MonotonicTime reading)
+    /// <summary>Returns a reading for a peer. If two newcomers exchange those at once, the one that is behind is still corrected.</summary>
+    public LeaseStamp Announce()
     {
-        if (reading.Ticks <= 0 || reading > ReadingMax)
+        lock (_gate)
+        {
+            _correction?.MayBeNegative = false;
+            return new(Next().Ticks);
+        }
+    }
+
+    /// <summary>Makes the stamps final. Call it before one leaves the node.</summary>
+    public void Share()
+    {
+        lock (_gate)
+        {
+            _correction?.MayBeNegative = false;
+            _correction = null;
+        }
+    }
+
+    /// <summary>Takes a stamp from a peer's message. An absent or impossible one changes nothing.</summary>
+    public void Observe(LeaseStamp stamp) => Follow(stamp, isReading: false);
+
+    /// <summary>Like <see cref="Observe"/>, for the time at which a peer sent a handshake or a probe.</summary>
+    public void Synchronize(LeaseStamp reading) => Follow(reading, isReading: true);
+
+    private void Follow(LeaseStamp stamp, bool isReading)
+    {
+        if (stamp.Ticks <= 0 || stamp > ReadingMax)
             return;
 
         lock (_gate)
         {
-            var running = elapsed();
-            var own = _start + running;
+            var running = elapsed().Ticks;
+            var step = stamp.Ticks - (_start + running);
 
             // No message can have been in flight for longer than this node has run.
-            var isProvenAhead = _latest == default && own - reading > running;
-            if (reading > own || isProvenAhead)
-                _start += reading - own;
-            if (reading - own > CorrectionMax && _latest != default)
-                _step = (own, reading - own);
-            _latest = MonotonicTime.Max(_latest, reading);
-        }
-    }
+            var isAhead = isReading && !IsAnnounced && -step > Math.Min(running, HandshakeDelayMax.Ticks);
+            if (step > 0 || isAhead)
+            {
+                _start += step;
+                if (_correction is not null)
+                    (_correction.Ticks, _latest) = (step, _latest + step);
+            }
 
-    /// <summary>Converts a reading from before the clock's last long step to the present scale. Others are returned as they are.</summary>
-    public MonotonicTime Rebase(MonotonicTime reading)
-    {
-        lock (_gate)
-            return reading <= _step.From ? reading + _step.By : reading;
+            _latest = Math.Max(_latest, stamp.Ticks);
+            Share();
+        }
     }
 }

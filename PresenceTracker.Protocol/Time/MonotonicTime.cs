@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Time;
 /// An instant on a clock that never goes back and has no date. Only this clock decides liveness, so a jump of the wall clock changes
 /// nothing. The caller reads the clock, and the core gets the instant as an argument.
 /// </summary>
-/// <remarks>Only instants of one clock can be compared. Those of the <see cref="LeaseClock"/> are documented as such.</remarks>
+/// <remarks>Only instants of one node can be compared. A <see cref="LeaseStamp"/> has a meaning on every node.</remarks>
 /// <param name="Ticks">Ticks of 100 ns since an arbitrary start.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MonotonicTime(long Ticks) : IComparable<MonotonicTime>

@@ -52,7 +52,7 @@ internal sealed class LeaseHandoverChecker : Checker
     public override void LeaseRequestReceiving(SimulatedNode node, LeaseMessage.LeaseRequest request)
     {
         // A renewal counts from its arrival, which a silent link can delay until after its call has returned.
-        foreach (var renewal in request.Calls.Where(call => call is { IsEnd: false, IsUpdate: false }))
+        foreach (var renewal in request.Calls.OfType<LeaseCall.Renewal>())
             Leases[renewal.Id.Key].RenewalEndedAt = SimulatedTable.UtcNowOf(node);
     }
 

@@ -24,7 +24,7 @@ internal sealed class SimulatedNode
         StartedAs = self;
         Clock = clock;
         var startedAt = clock.Now;
-        LeaseClock = new LeaseClock(new MonotonicTime(cluster.WallClockOf(slot).Ticks), () => clock.Now - startedAt);
+        LeaseClock = new LeaseClock(new LeaseStamp(cluster.WallClockOf(slot).Ticks), () => clock.Now - startedAt);
         _prng = prng;
         _parts = new SimulatedPart?[(int)Part.Shard0 + Options.Shards];
         _lastArrival = new MonotonicTime[_parts.Length];

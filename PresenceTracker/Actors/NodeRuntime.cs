@@ -243,6 +243,6 @@ internal sealed class NodeRuntime : INodeContext
         // The thread can be interrupted between reading the two clocks, which would leave this node behind its peers.
         var started = clock.GetTimestamp();
         var start = Enumerable.Range(0, 3).Max(_ => clock.GetUtcNow().UtcTicks - clock.GetElapsedTime(started).Ticks);
-        return new LeaseClock(new MonotonicTime(start), () => clock.GetElapsedTime(started));
+        return new LeaseClock(new LeaseStamp(start), () => clock.GetElapsedTime(started));
     }
 }

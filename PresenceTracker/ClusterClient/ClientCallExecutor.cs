@@ -20,14 +20,20 @@ internal sealed class ClientCallExecutor(Tracker tracker)
             try
             {
                 var call = calls.Leases[index];
-                var request = _check.ValidateAndApplyDefaults(RequestOf(call));
-                if (!call.IsEnd && tracker.FindBan(request.Topic, request.Key) is { } ban)
+                if (call is LeaseCall.Update)
+                {
+                    results[index] = Rejected("A client can only renew or end a lease.");
+                    continue;
+                }
+
+                var request = _check.ValidateAndApplyDefaults(RequestOf(call.Id, call as LeaseCall.Renewal));
+                if (call is LeaseCall.Renewal && tracker.FindBan(request.Topic, request.Key) is { } ban)
                 {
                     results[index] = Rejected($"{ban}");
                     continue;
                 }
 
-                (call.IsEnd ? ends : renewals).Add((index, request));
+                (call is LeaseCall.End ? ends : renewals).Add((index, request));
             }
             catch (LimitExceededException rejected)
             {
@@ -85,13 +91,13 @@ internal sealed class ClientCallExecutor(Tracker tracker)
         ]);
 
     // LeaveGrace keeps the presence listed for one lease duration if this node fails, while the client fails over.
-    private static TrackRequest RequestOf(LeaseCall call) =>
+    private static TrackRequest RequestOf(PresenceId id, LeaseCall.Renewal? renewal) =>
         new(
-            call.Id.Topic,
-            call.Id.Key,
-            Owner.LeaseOwner.Of(call.Id.Owner, call.Duration),
-            call.Meta ?? Protocol.Presences.Meta.Empty,
-            LeaveGrace: call.Duration
+            id.Topic,
+            id.Key,
+            Owner.LeaseOwner.Of(id.Owner, renewal?.Duration ?? TimeSpan.Zero),
+            renewal?.Meta ?? Protocol.Presences.Meta.Empty,
+            LeaveGrace: renewal?.Duration ?? TimeSpan.Zero
         )
         {
             CanFailOver = true,

@@ -37,7 +37,7 @@ internal sealed class KeptLeases(TimeSpan leaseDuration)
     /// <param name="refusal">The reason for a rejection, or null if the call succeeded.</param>
     public void RecordResponse(ClientCall.WriteLease call, string? refusal)
     {
-        if (call.Lease is not { } lease)
+        if (call is not { Lease: { } lease, Call: LeaseCall.Renewal renewal })
             return;
 
         (lease.IsInFlight, lease.Refusal) = (false, refusal);
@@ -45,12 +45,12 @@ internal sealed class KeptLeases(TimeSpan leaseDuration)
         {
             // A rejected call changes nothing. Go back to the last accepted meta, unless a newer call has replaced it.
             call.Abandon();
-            if (lease.Accepted is { } before && ReferenceEquals(lease.Meta, call.Call.Meta))
+            if (lease.Accepted is { } before && ReferenceEquals(lease.Meta, renewal.Meta))
                 lease.Meta = before;
         }
         else
         {
-            lease.Accepted = call.Call.Meta;
+            lease.Accepted = renewal.Meta;
         }
     }
 
@@ -62,12 +62,12 @@ internal sealed class KeptLeases(TimeSpan leaseDuration)
             return null;
 
         Forget(lease.Id);
-        return lease.Accepted is null ? null : LeaseCall.End(lease.Id);
+        return lease.Accepted is null ? null : new LeaseCall.End(lease.Id);
     }
 
     /// <summary>The earliest due renewal, or null if none is due. It is returned until the lease is kept again or forgotten.</summary>
-    public LeaseCall? NextDue(TimeSpan now) =>
-        _byRenewal.First?.Value is { } lease && lease.RenewAt <= now ? LeaseCall.Renewal(lease.Id, leaseDuration, lease.Meta) : null;
+    public LeaseCall.Renewal? NextDue(TimeSpan now) =>
+        _byRenewal.First?.Value is { } lease && lease.RenewAt <= now ? new LeaseCall.Renewal(lease.Id, leaseDuration, lease.Meta) : null;
 }
 
 /// <summary>One lease that a program outside the cluster keeps, from its first call until its end.</summary>

@@ -98,13 +98,13 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
     {
         // Update the lease table before sending, so that a later renewal cannot restore a presence that was untracked. Keep adds the lease
         // or postpones its next renewal. Retain counts this call as wanting the lease, until it is canceled (Abandon) or rejected.
-        if (call is ClientCall.WriteLease { Call: { IsEnd: true } end })
+        if (call is ClientCall.WriteLease { Call: LeaseCall.End end })
         {
             _leases.Forget(end.Id);
         }
-        else if (call is ClientCall.WriteLease renewal)
+        else if (call is ClientCall.WriteLease { Call: LeaseCall.Renewal renewal } write)
         {
-            renewal.Retain(_leases.Keep(renewal.Call.Id, renewal.Call.Meta!, Now()));
+            write.Retain(_leases.Keep(renewal.Id, renewal.Meta!, Now()));
         }
 
         _waiting.Enqueue(call);
@@ -116,10 +116,10 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
     {
         _isEnding = true;
         foreach (var id in _leases.Ids.ToList())
-            Enqueue(new ClientCall.WriteLease(LeaseCall.End(id)));
+            Enqueue(new ClientCall.WriteLease(new LeaseCall.End(id)));
 
         // Also wait for the untrack calls that were already pending.
-        var ends = _inFlight.Concat(_waiting).OfType<ClientCall.WriteLease>().Where(call => call.Call.IsEnd);
+        var ends = _inFlight.Concat(_waiting).OfType<ClientCall.WriteLease>().Where(call => call.Call is LeaseCall.End);
         Task.WhenAll(ends.Select(end => end.Completion.Task)).PipeTo(Sender, success: _ => Done.Instance);
     }
 

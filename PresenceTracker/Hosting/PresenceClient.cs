@@ -112,7 +112,7 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
     {
         var id = _check.Id(topic, key, _owner);
         _settings.CheckMeta(meta ??= Meta.Empty);
-        return await CallAsync(LeaseCall.Renewal(id, _owner.Duration, meta), cancellationToken).ConfigureAwait(false);
+        return await CallAsync(new LeaseCall.Renewal(id, _owner.Duration, meta), cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc cref="TrackOrUpdateAsync(string, string, Meta?, CancellationToken)"/>
@@ -129,7 +129,7 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
     /// <summary>Immediately removes a presence that this program tracked.</summary>
     /// <exception cref="LimitExceededException">The topic or key is too long, or 10,000 calls are already pending.</exception>
     public async Task<TrackResult> UntrackAsync(string topic, string key, CancellationToken cancellationToken = default) =>
-        await CallAsync(LeaseCall.End(_check.Id(topic, key, _owner)), cancellationToken).ConfigureAwait(false);
+        await CallAsync(new LeaseCall.End(_check.Id(topic, key, _owner)), cancellationToken).ConfigureAwait(false);
 
     /// <summary>
     /// Returns the current presences in a topic. This takes one network message per few hundred presences, or none if the client is already
@@ -201,7 +201,7 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
     private async Task<TrackResult> CallAsync(LeaseCall lease, CancellationToken cancellationToken)
     {
         // Send an untrack even if the token is cancelled, as it often is while the caller shuts down.
-        if (!lease.IsEnd)
+        if (lease is not LeaseCall.End)
             cancellationToken.ThrowIfCancellationRequested();
 
         var call = new ClientCall.WriteLease(lease);

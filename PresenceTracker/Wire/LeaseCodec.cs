@@ -12,6 +12,9 @@ namespace PresenceTracker.Wire;
 /// <remarks>Lease requests renew or end presences that expire (leases). Holder requests remove, disconnect or refresh any kind.</remarks>
 internal static class LeaseCodec
 {
+    // On the wire, a call without a duration is an end, so an update has one that is not used.
+    private const uint UpdateDurationMs = 1_000;
+
     public static MessageKind[] Kinds => [Kind("lq", DecodeRequest), Kind("la", DecodeAnswer), Kind("lh", DecodeHolderRequest)];
 
     public static IMessage Encode(LeaseMessage message) =>
@@ -50,14 +53,14 @@ internal static class LeaseCodec
             fields.All(Schema.LeaseRequest.CallsFieldNumber, WireLimits.LeaseCallsMax, DecodeCall)
         )
         {
-            Clock = DecodeTime(fields.Number(Schema.LeaseRequest.ClockFieldNumber)),
+            Clock = DecodeStamp(fields.Number(Schema.LeaseRequest.ClockFieldNumber)),
         };
 
     private static LeaseAnswer DecodeAnswer(in FieldIndex fields) =>
         new(
             fields.Number(Schema.LeaseAnswer.TokenFieldNumber),
             fields.All(Schema.LeaseAnswer.ResultsFieldNumber, WireLimits.LeaseCallsMax, DecodeResult),
-            DecodeTime(fields.Number(Schema.LeaseAnswer.ClockFieldNumber))
+            DecodeStamp(fields.Number(Schema.LeaseAnswer.ClockFieldNumber))
         );
 
     private static HolderRequest DecodeHolderRequest(in FieldIndex fields) =>
@@ -69,7 +72,7 @@ internal static class LeaseCodec
                 fields.Text(Schema.HolderRequest.TextFieldNumber, WireLimits.RemovalTextBytesMax, "the reason of a removal")
             )
             {
-                Began = DecodeTime(fields.Number(Schema.HolderRequest.BeganFieldNumber)),
+                Began = DecodeStamp(fields.Number(Schema.HolderRequest.BeganFieldNumber)),
             }
         );
 
@@ -101,40 +104,37 @@ internal static class LeaseCodec
             Topic = call.Id.Topic,
             Key = call.Id.Key,
             Owner = call.Id.Owner,
-            // Round up, so that the lease is never shorter than requested.
-            DurationMs = (uint)Math.Ceiling(call.Duration.TotalMilliseconds),
-            UpdateOnly = call.IsUpdate,
-            MakeVisible = call.IsInvisible == false,
-            // The new join time in Unix seconds, if the visibility changes.
-            Since = (uint)Math.Clamp(call.Since, 0, uint.MaxValue),
         };
-        if (call.IsInvisible == true)
-        {
-            (encoded.InvisibleDurationMs, encoded.DurationMs) = (encoded.DurationMs, 0);
-        }
+        if (call.NotAfter is { } notAfter)
+            encoded.NotAfter = (ulong)notAfter.Ticks;
 
-        if (call.Meta is { } meta)
+        switch (call)
         {
-            encoded.Meta = UnsafeByteOperations.UnsafeWrap(meta.Utf8);
-        }
-
-        if (call.NotAfter != MonotonicTime.Never)
-        {
-            encoded.NotAfter = (ulong)call.NotAfter.Ticks;
-        }
-
-        // A renewal that arrives after this time is ignored.
-        if (call.RenewUntil is { } until)
-        {
-            encoded.RenewUntil = (ulong)until.Ticks;
-        }
-
-        if (call.ExpectedRef is { } expected)
-        {
-            encoded.ExpectedRef = expected;
+            case LeaseCall.Renewal renewal:
+                Encode(renewal, encoded);
+                break;
+            case LeaseCall.Update update:
+                (encoded.UpdateOnly, encoded.DurationMs) = (true, UpdateDurationMs);
+                encoded.Meta = UnsafeByteOperations.UnsafeWrap(update.Meta.Utf8);
+                if (update.ExpectedRef is { } expected)
+                    encoded.ExpectedRef = expected;
+                break;
         }
 
         return encoded;
+    }
+
+    private static void Encode(LeaseCall.Renewal renewal, Schema.LeaseCall encoded)
+    {
+        // Round up, so that the lease is never shorter than requested.
+        var duration = (uint)Math.Ceiling(renewal.Duration.TotalMilliseconds);
+        (encoded.InvisibleDurationMs, encoded.DurationMs) = renewal.IsInvisible == true ? (duration, 0u) : (0u, duration);
+        encoded.MakeVisible = renewal.IsInvisible == false;
+        encoded.Since = (uint)Math.Clamp(renewal.Since, 0, uint.MaxValue);
+        if (renewal.Meta is { } meta)
+            encoded.Meta = UnsafeByteOperations.UnsafeWrap(meta.Utf8);
+        if (renewal.Until is { } until)
+            encoded.RenewUntil = (ulong)until.Ticks;
     }
 
     private static Schema.LeaseResult Encode(TrackResult result) => new() { Status = (uint)result.Status, Ref = result.Ref ?? "" };
@@ -168,20 +168,29 @@ internal static class LeaseCodec
             throw new WireFormatException("the duration of a lease is below its minimum");
         }
 
-        return new LeaseCall(
-            DecodeId(fields, owner),
-            TimeSpan.FromMilliseconds(duration),
-            meta,
-            fields.OptionalNumber(Schema.LeaseCall.RenewUntilFieldNumber) is { } until ? DecodeTime(until) : null,
-            isUpdate
-        )
-        {
-            NotAfter = fields.OptionalNumber(Schema.LeaseCall.NotAfterFieldNumber) is { } time ? DecodeTime(time) : MonotonicTime.Never,
-            IsInvisible = isInvisible || fields.Flag(Schema.LeaseCall.MakeVisibleFieldNumber) ? isInvisible : null,
-            ExpectedRef = fields.OptionalText(Schema.LeaseCall.ExpectedRefFieldNumber, WireLimits.RefBytesMax, "a ref"),
-            Since = (long)Math.Min(fields.Number(Schema.LeaseCall.SinceFieldNumber), uint.MaxValue),
-        };
+        var id = DecodeId(fields, owner);
+        LeaseCall call =
+            duration == 0 ? new LeaseCall.End(id)
+            : isUpdate
+                ? new LeaseCall.Update(
+                    id,
+                    meta!,
+                    fields.OptionalText(Schema.LeaseCall.ExpectedRefFieldNumber, WireLimits.RefBytesMax, "a ref")
+                )
+            : new LeaseCall.Renewal(id, TimeSpan.FromMilliseconds(duration), meta)
+            {
+                Until = OptionalStamp(fields, Schema.LeaseCall.RenewUntilFieldNumber),
+                IsInvisible = isInvisible || fields.Flag(Schema.LeaseCall.MakeVisibleFieldNumber) ? isInvisible : null,
+                Since = (long)Math.Min(fields.Number(Schema.LeaseCall.SinceFieldNumber), uint.MaxValue),
+            };
+        return call with { NotAfter = OptionalStamp(fields, Schema.LeaseCall.NotAfterFieldNumber) };
     }
+
+    private static LeaseStamp? OptionalStamp(in FieldIndex fields, int field) =>
+        fields.OptionalNumber(field) is { } ticks ? DecodeStamp(ticks) : null;
+
+    public static LeaseStamp DecodeStamp(ulong ticks) =>
+        ticks <= (ulong)LeaseClock.StampMax.Ticks ? new LeaseStamp((long)ticks) : throw new WireFormatException("a stamp is out of range");
 
     public static MonotonicTime DecodeTime(ulong ticks) =>
         ticks <= long.MaxValue ? new MonotonicTime((long)ticks) : throw new WireFormatException("a timestamp is out of range");
@@ -190,7 +199,7 @@ internal static class LeaseCodec
     {
         Span<byte> bytes = stackalloc byte[LeaseStamps.Bytes];
         stamps.Write(bytes);
-        return !stamps.IsKnown
+        return stamps == default
             ? ByteString.Empty
             : ByteString.CopyFrom(stamps == LeaseStamps.All(stamps.Renewal) ? bytes[..sizeof(long)] : bytes);
     }
@@ -200,7 +209,7 @@ internal static class LeaseCodec
         var stamps = bytes.Length switch
         {
             0 => default,
-            sizeof(long) => LeaseStamps.All(new MonotonicTime(BinaryPrimitives.ReadInt64LittleEndian(bytes))),
+            sizeof(long) => LeaseStamps.All(new LeaseStamp(BinaryPrimitives.ReadInt64LittleEndian(bytes))),
             LeaseStamps.Bytes => LeaseStamps.Read(bytes),
             _ => throw new WireFormatException($"the stamps of a lease have {bytes.Length} bytes"),
         };

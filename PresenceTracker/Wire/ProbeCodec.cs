@@ -87,7 +87,7 @@ internal static class ProbeCodec
         ImmutableArray<MemberUpdate> updates,
         ulong token = 0,
         ulong? root = null,
-        MonotonicTime clock = default
+        LeaseStamp clock = default
     )
     {
         var encoded = new Schema.Ack

@@ -36,11 +36,11 @@ public sealed class ClientCallExecutorTests
         Assert.Equal(["ann"], node.Tracker.List("room:1").Keys);
         Assert.Matches("^banned until .*: spam$", results.Leases[0].Refusal);
         Assert.Null(results.Leases[1].Refusal);
-        Assert.Null((await executor.ServeAsync(new ClientMessage.ClientCalls(3, [LeaseCall.End(bob.Id)], []))).Leases[0].Refusal);
+        Assert.Null((await executor.ServeAsync(new ClientMessage.ClientCalls(3, [new LeaseCall.End(bob.Id)], []))).Leases[0].Refusal);
     }
 
     private static LeaseCall CallOf(string key) =>
-        LeaseCall.Renewal(
+        new LeaseCall.Renewal(
             new PresenceId("room:1", key, Owner.Lease(TimeSpan.FromSeconds(30), "client").Id),
             TimeSpan.FromSeconds(30),
             Meta.Empty

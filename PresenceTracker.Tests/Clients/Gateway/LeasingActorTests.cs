@@ -70,7 +70,7 @@ public sealed class LeasingActorTests : VirtualTimeTest
             Assert.Empty(await TakeSentAsync());
             await AdvanceAsync(TimeSpan.FromSeconds(0.5));
             var renewal = Assert.Single(await TakeSentAsync());
-            Assert.Equal(Lease, Assert.Single(renewal.Leases).Duration);
+            Assert.Equal(Lease, SingleRenewalIn(renewal).Duration);
             Answer(renewal, TrackStatus.Unchanged);
         }
 
@@ -94,7 +94,7 @@ public sealed class LeasingActorTests : VirtualTimeTest
         Reject(Assert.Single(await TakeSentAsync()));
         await AdvanceAsync(Lease / 3);
         var renewal = Assert.Single(await TakeSentAsync());
-        Assert.Equal(first, Assert.Single(renewal.Leases).Meta);
+        Assert.Equal(first, SingleRenewalIn(renewal).Meta);
         Answer(renewal, TrackStatus.Unchanged);
 
         Renew("alice", rejected);
@@ -102,7 +102,7 @@ public sealed class LeasingActorTests : VirtualTimeTest
         Reject(Assert.Single(await TakeSentAsync()));
         Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Updated);
         await AdvanceAsync(Lease / 3);
-        Assert.Equal(last, Assert.Single(Assert.Single(await TakeSentAsync()).Leases).Meta);
+        Assert.Equal(last, SingleRenewalIn(Assert.Single(await TakeSentAsync())).Meta);
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public sealed class LeasingActorTests : VirtualTimeTest
         Abandon(unsent);
         Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Tracked);
         var end = Assert.Single(await TakeSentAsync());
-        Assert.Equal(("alice", true), (Assert.Single(end.Leases).Id.Key, end.Leases[0].IsEnd));
+        Assert.Equal(("alice", true), (Assert.Single(end.Leases).Id.Key, end.Leases[0] is LeaseCall.End));
         Answer(end, TrackStatus.Untracked);
 
         // The caller cancels just as the response arrives.
@@ -122,7 +122,7 @@ public sealed class LeasingActorTests : VirtualTimeTest
         Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Tracked);
         Abandon(answered);
         end = Assert.Single(await TakeSentAsync());
-        Assert.Equal(("cleo", true), (Assert.Single(end.Leases).Id.Key, end.Leases[0].IsEnd));
+        Assert.Equal(("cleo", true), (Assert.Single(end.Leases).Id.Key, end.Leases[0] is LeaseCall.End));
         Answer(end, TrackStatus.Untracked);
 
         await AdvanceAsync(Lease);
@@ -145,7 +145,7 @@ public sealed class LeasingActorTests : VirtualTimeTest
         Assert.Empty(await TakeSentAsync());
 
         await AdvanceAsync(Lease / 3);
-        Assert.False(Assert.Single(Assert.Single(await TakeSentAsync()).Leases).IsEnd);
+        Assert.IsType<LeaseCall.Renewal>(Assert.Single(Assert.Single(await TakeSentAsync()).Leases));
     }
 
     [Fact]
@@ -160,7 +160,7 @@ public sealed class LeasingActorTests : VirtualTimeTest
 
         await log.WaitForAsync($"Failed to renew the lease of alice in {Room}: no");
         await AdvanceAsync(Lease / 3);
-        Assert.False(Assert.Single(Assert.Single(await TakeSentAsync()).Leases).IsEnd);
+        Assert.IsType<LeaseCall.Renewal>(Assert.Single(Assert.Single(await TakeSentAsync()).Leases));
     }
 
     /// <summary>A node that was full has room a moment later.</summary>
@@ -236,11 +236,14 @@ public sealed class LeasingActorTests : VirtualTimeTest
         return leases;
     }
 
-    private ClientCall.WriteLease Renew(string key, Meta? meta = null) => Tell(LeaseCall.Renewal(IdOf(key), Lease, meta ?? Meta.Empty));
+    private static LeaseCall.Renewal SingleRenewalIn(ClientMessage.ClientCalls sent) =>
+        Assert.IsType<LeaseCall.Renewal>(Assert.Single(sent.Leases));
+
+    private ClientCall.WriteLease Renew(string key, Meta? meta = null) => Tell(new LeaseCall.Renewal(IdOf(key), Lease, meta ?? Meta.Empty));
 
     private void Abandon(ClientCall.WriteLease call) => _leasing.Tell(new LeasingActor.Abandon(call));
 
-    private ClientCall.WriteLease End(string key) => Tell(LeaseCall.End(IdOf(key)));
+    private ClientCall.WriteLease End(string key) => Tell(new LeaseCall.End(IdOf(key)));
 
     private ClientCall.WriteLease Tell(LeaseCall lease)
     {

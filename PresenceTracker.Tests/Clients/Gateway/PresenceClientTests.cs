@@ -119,7 +119,7 @@ public sealed class PresenceClientTests(ClusterOfOne cluster) : IClassFixture<Cl
     [Fact]
     public async Task A_thousand_rejections_fit_in_one_response()
     {
-        var tooLong = LeaseCall.Renewal(
+        var tooLong = new LeaseCall.Renewal(
             new PresenceId(new string('t', 101), "alice", Backend("a").Id),
             TimeSpan.FromSeconds(30),
             Meta.Empty

@@ -111,7 +111,7 @@ public sealed class LeaseActorTests() : SeveralNodesTest(count: 2)
         await A.TrackAsync(Room, "alice", Lease);
         using var metrics = new MeterProbe(A.Self.Address);
         var unknownNode = new NodeId(B.Self.Address, new Incarnation(1, 1));
-        var end = new LeaseMessage.LeaseRequest(1, [LeaseCall.End(new PresenceId(Room, "alice", Lease.Id))]);
+        var end = new LeaseMessage.LeaseRequest(1, [new LeaseCall.End(new PresenceId(Room, "alice", Lease.Id))]);
 
         Nodes[0].System.ActorSelection("/system/presence/leases").Tell(new LeaseEnvelope(unknownNode, end));
 

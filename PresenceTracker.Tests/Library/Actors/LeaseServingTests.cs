@@ -7,10 +7,10 @@ public sealed class LeaseServingTests() : VirtualTimeTest("akka.loglevel = WARNI
 {
     private static readonly NodeId Peer = new("127.0.0.1:2", new Incarnation(1, 2));
     private static readonly Owner Lease = Owner.Lease(TimeSpan.FromSeconds(30), "http");
-    private static readonly LeaseCall Renewal = LeaseCall.Renewal(
+    private static readonly LeaseCall.Renewal Renewal = new(
         new PresenceId(Room, "alice", Lease.Id),
         TimeSpan.FromSeconds(30),
-        meta: null
+        Meta: null
     );
 
     [Fact]
@@ -19,7 +19,7 @@ public sealed class LeaseServingTests() : VirtualTimeTest("akka.loglevel = WARNI
         var leases = await HoldLeaseAsync();
         await AdvanceAsync(TimeSpan.FromSeconds(20));
 
-        var late = Renewal with { RenewUntil = default(MonotonicTime) };
+        var late = Renewal with { Until = default(LeaseStamp) };
         leases.Tell(new LeaseEnvelope(Peer, new LeaseMessage.LeaseRequest(1, [late])));
         await AdvanceAsync(TimeSpan.FromSeconds(11));
 
@@ -51,7 +51,7 @@ public sealed class LeaseServingTests() : VirtualTimeTest("akka.loglevel = WARNI
         var leases = await HoldLeaseAsync();
         await AdvanceAsync(TimeSpan.FromSeconds(20));
 
-        var update = Renewal with { Meta = Metas.From(new { away = true }), IsUpdate = true };
+        var update = new LeaseCall.Update(Renewal.Id, Metas.From(new { away = true }));
         leases.Tell(new LeaseEnvelope(Peer, new LeaseMessage.LeaseRequest(1, [update])));
         await Expect.UntilAsync(() => $"{Tracker.List(Room).Single().Meta}" == """{"away":true}""", "the presence to have the meta");
         await SettleAsync();
@@ -75,7 +75,7 @@ public sealed class LeaseServingTests() : VirtualTimeTest("akka.loglevel = WARNI
 
         using var log = new WarningLog(Sys);
         leases.Tell(
-            new LeaseEnvelope(Peer, new LeaseMessage.LeaseRequest(1, [LeaseCall.End(new PresenceId(Room, "alice", "lease:http"))]))
+            new LeaseEnvelope(Peer, new LeaseMessage.LeaseRequest(1, [new LeaseCall.End(new PresenceId(Room, "alice", "lease:http"))]))
         );
 
         await log.WaitForAsync(

@@ -155,28 +155,38 @@ internal static class WireGen
     private static readonly Gen<MonotonicTime> Time = Gen.OneOf(Gen.Long[0, 3], Gen.Const(long.MaxValue))
         .Select(ticks => new MonotonicTime(ticks));
 
-    private static readonly Gen<MonotonicTime?> OptionalTime = Gen.OneOf(
-        Gen.Const((MonotonicTime?)null),
-        Time.Select(time => (MonotonicTime?)time)
+    private static readonly Gen<LeaseStamp> Stamp = Time.Select(time => LeaseStamp.Min(new(time.Ticks), LeaseClock.StampMax));
+
+    private static readonly Gen<LeaseStamp?> OptionalStamp = Gen.OneOf(
+        Gen.Const((LeaseStamp?)null),
+        Stamp.Select(stamp => (LeaseStamp?)stamp)
     );
 
-    private static readonly Gen<LeaseCall> Call =
+    private static readonly Gen<LeaseCall.Renewal> Renewal =
         from topic in Name(WireLimits.TopicBytesMax)
         from key in Name(WireLimits.KeyBytesMax)
         from owner in LeaseOwner
-        from duration in Gen.OneOf(Gen.Const(0), Gen.Int[1_000, 86_400_000])
+        from duration in Gen.Int[1_000, 86_400_000]
         from meta in Gen.Bool.SelectMany(hasValue => hasValue ? MetaObject.Select(meta => (Meta?)meta) : Gen.Const((Meta?)null))
-        from notAfter in Time
-        from until in OptionalTime
-        from isUpdate in meta is not null && duration > 0 ? Gen.Bool : Gen.Const(false)
+        from until in OptionalStamp
         from isInvisible in Gen.Select(Gen.Bool, Gen.Bool).Select((hasValue, value) => hasValue ? value : (bool?)null)
         from joinTime in Gen.UInt
-        select new LeaseCall(new PresenceId(topic, key, owner), TimeSpan.FromMilliseconds(duration), meta, until, isUpdate)
+        select new LeaseCall.Renewal(new PresenceId(topic, key, owner), TimeSpan.FromMilliseconds(duration), meta)
+        {
+            Until = until,
+            IsInvisible = isInvisible,
+            Since = joinTime,
+        };
+
+    private static readonly Gen<LeaseCall> Call =
+        from renewal in Renewal
+        from kind in Gen.Int[0, 2]
+        from notAfter in OptionalStamp
+        let expectedRef = renewal.Since % 2 == 0 ? new string('r', (int)(renewal.Since % 6)) : null
+        let update = new LeaseCall.Update(renewal.Id, renewal.Meta ?? Meta.Empty, expectedRef)
+        select new LeaseCall[] { renewal, update, new LeaseCall.End(renewal.Id) }[kind] with
         {
             NotAfter = notAfter,
-            IsInvisible = duration > 0 ? isInvisible : null,
-            Since = joinTime,
-            ExpectedRef = isUpdate && joinTime % 2 == 0 ? new string('r', (int)(joinTime % 6)) : null,
         };
 
     private static readonly Gen<TrackResult> Result =
@@ -192,7 +202,7 @@ internal static class WireGen
         .Select((topic, key, owner) => new PresenceId(topic, key, owner));
 
     private static readonly Gen<OfferedLease> Offered =
-        from call in Call
+        from call in Renewal
         from milliseconds in Gen.Int[1, 86_400_000].Array[2]
         from expiresAt in Time
         from terms in Term.Array[2]
@@ -204,7 +214,7 @@ internal static class WireGen
             Math.Max(1, terms[0])
         )
         {
-            Ref = call.ExpectedRef is { Length: > 0 } kept ? kept : null,
+            Ref = call.Since % 2 == 0 ? new string('r', 1 + (int)(call.Since % 5)) : null,
             Retries = terms[1],
             Stamps = StampsOf((ulong)call.Since),
             LeaveGrace = TimeSpan.FromMilliseconds(milliseconds[1]),
@@ -226,14 +236,14 @@ internal static class WireGen
                 ),
             AnyReplica.Select(replica => (LeaseMessage)new HandoverMessage.ProgressRequest(replica)),
             Gen.Select(AnyReplica, Number).Select((replica, context) => (LeaseMessage)new HandoverMessage.Progress(replica, context)),
-            Gen.Select(Number, Call.Array[0, 12], Time)
+            Gen.Select(Number, Call.Array[0, 12], Stamp)
                 .Select((token, calls, clock) => (LeaseMessage)new LeaseMessage.LeaseRequest(token, [.. calls]) { Clock = clock }),
-            Gen.Select(Number, Gen.Enum<HolderAction>(), AnyPresenceId.Array[0, 12], Text(WireLimits.RemovalTextBytesMax), Time)
+            Gen.Select(Number, Gen.Enum<HolderAction>(), AnyPresenceId.Array[0, 12], Text(WireLimits.RemovalTextBytesMax), Stamp)
                 .Select(
                     (token, action, ids, text, began) =>
                         (LeaseMessage)new LeaseMessage.HolderRequest(token, new HolderCall(action, [.. ids], text) { Began = began })
                 ),
-            Gen.Select(Number, Gen.OneOf(Result.Array[0, 12], Result.Array[WireLimits.LeaseCallsMax]), Time)
+            Gen.Select(Number, Gen.OneOf(Result.Array[0, 12], Result.Array[WireLimits.LeaseCallsMax]), Stamp)
                 .Select((token, results, clock) => (LeaseMessage)new LeaseMessage.LeaseAnswer(token, [.. results], clock))
         ),
         (from, message) => new LeaseEnvelope(from, message)
@@ -557,9 +567,9 @@ internal static class WireGen
             _ => null,
         };
 
-    private static MonotonicTime ClockOf(ulong number) => new((long)(number >> 2));
+    private static LeaseStamp ClockOf(ulong number) => new((long)(number >> 2));
 
-    // Unknown, equal or different.
+    // Absent, equal or different.
     private static LeaseStamps StampsOf(ulong number) =>
         number % 3 == 0 ? default
         : number % 3 == 1 ? LeaseStamps.All(ClockOf(number))

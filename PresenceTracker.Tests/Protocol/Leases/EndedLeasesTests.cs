@@ -18,7 +18,7 @@ public sealed class EndedLeasesTests
         Assert.False(End("bob", seconds: 3));
         Assert.False(End("carol", seconds: 4));
 
-        Assert.Equal([At(2), At(3), At(4), null], Ends("alice", "bob", "carol", "dave"));
+        Assert.Equal([Stamp(2), Stamp(3), Stamp(4), null], Ends("alice", "bob", "carol", "dave"));
         Assert.Equal(["alice", "bob", "carol"], _ended.Ids(At(4)).Select(id => id.Key));
     }
 
@@ -30,7 +30,7 @@ public sealed class EndedLeasesTests
         End("carol", seconds: 3);
         Assert.True(End("dave", seconds: 4));
 
-        Assert.Equal([null, At(2), At(3), At(4)], Ends("alice", "bob", "carol", "dave"));
+        Assert.Equal([null, Stamp(2), Stamp(3), Stamp(4)], Ends("alice", "bob", "carol", "dave"));
         Assert.Equal(3, _ended.Ids(At(4)).Count());
     }
 
@@ -42,14 +42,14 @@ public sealed class EndedLeasesTests
         End("carol", seconds: 3);
 
         Assert.False(End("dave", 2 + KeptFor.TotalSeconds));
-        Assert.Equal([null, null, At(3)], Ends("alice", "bob", "carol"));
+        Assert.Equal([null, null, Stamp(3)], Ends("alice", "bob", "carol"));
     }
 
     [Fact]
     public void End_expires_even_if_no_other_lease_ends()
     {
         End("alice", seconds: 1);
-        Assert.Equal(At(1), EndOf("alice", KeptFor.TotalSeconds));
+        Assert.Equal(Stamp(1), EndOf("alice", KeptFor.TotalSeconds));
         Assert.Null(EndOf("alice", 1 + KeptFor.TotalSeconds));
 
         End("bob", 2 + KeptFor.TotalSeconds);
@@ -62,19 +62,21 @@ public sealed class EndedLeasesTests
     {
         End("alice", seconds: 2);
 
-        _ended.Add(new LeaseEnd(Id("alice"), At(1)), At(3));
+        _ended.Add(new LeaseEnd(Id("alice"), Stamp(1)), At(3));
 
-        Assert.Equal(At(2), EndOf("alice"));
+        Assert.Equal(Stamp(2), EndOf("alice"));
     }
 
     private static MonotonicTime At(double seconds) => new(TimeSpan.FromSeconds(seconds).Ticks);
 
+    private static LeaseStamp Stamp(double seconds) => new(At(seconds).Ticks);
+
     private static PresenceId Id(string key) => new("room:1", key, "lease:http");
 
     /// <returns>Whether another end was evicted to make room.</returns>
-    private bool End(string key, double seconds) => _ended.Add(new LeaseEnd(Id(key), At(seconds)), At(seconds));
+    private bool End(string key, double seconds) => _ended.Add(new LeaseEnd(Id(key), Stamp(seconds)), At(seconds));
 
-    private MonotonicTime? EndOf(string key, double seconds = 4) => _ended.EndOf(Id(key), At(seconds));
+    private LeaseStamp? EndOf(string key, double seconds = 4) => _ended.EndOf(Id(key), At(seconds));
 
-    private List<MonotonicTime?> Ends(params string[] keys) => [.. keys.Select(key => EndOf(key))];
+    private List<LeaseStamp?> Ends(params string[] keys) => [.. keys.Select(key => EndOf(key))];
 }

@@ -16,7 +16,7 @@ public sealed class LeaseCoreTests
     };
     private static readonly NodeId B = Node("b", 1);
     private static readonly NodeId C = Node("c", 1);
-    private static readonly ImmutableArray<LeaseCall> Calls = [Renewal("alice"), LeaseCall.End(Id("bob"))];
+    private static readonly ImmutableArray<LeaseCall> Calls = [Renewal("alice"), new LeaseCall.End(Id("bob"))];
     private static readonly ImmutableArray<TrackResult> Results =
     [
         new(TrackStatus.AlreadyTracked, "r1"),
@@ -25,7 +25,7 @@ public sealed class LeaseCoreTests
 
     private readonly LeaseCore _core = new(Options, FirstToken);
 
-    private MonotonicTime Now { get; set; } = new(TimeSpan.FromSeconds(500).Ticks);
+    private LeaseStamp Now { get; set; } = new(TimeSpan.FromSeconds(500).Ticks);
 
     public LeaseCoreTests()
     {
@@ -36,7 +36,7 @@ public sealed class LeaseCoreTests
     [Fact]
     public void Request_is_sent_once_with_a_timer_and_completed_by_the_answer()
     {
-        ImmutableArray<LeaseCall> withDeadline = [Calls[0] with { RenewUntil = Now + Options.AnswerWait }, Calls[1]];
+        ImmutableArray<LeaseCall> withDeadline = [Renewal("alice") with { Until = Now + Options.AnswerWait }, Calls[1]];
         Assert.Equal(
             [
                 new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseRequest(FirstToken, withDeadline)),
@@ -48,68 +48,6 @@ public sealed class LeaseCoreTests
 
         Assert.Equal([new LeaseEffect.RequestCompleted(1, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, FirstToken)));
         Assert.Equal(0, _core.OutstandingCount);
-    }
-
-    [Fact]
-    public void Renewal_carries_the_callers_deadline_on_an_older_holders_clock()
-    {
-        Feed(OlderPeerUp(B));
-        var clock = new MonotonicTime(TimeSpan.FromSeconds(20).Ticks);
-        var request = RequestSentTo(B, [Calls[1]]);
-        Now += TimeSpan.FromSeconds(0.25);
-        AnswerWithClock(B, request, clock);
-        Now += TimeSpan.FromSeconds(2);
-
-        // The time since the clock was requested, plus the timeout of 1 s, plus 5% for clock drift.
-        var until = clock + (TimeSpan.FromSeconds(0.25 + 2 + 1) * 1.05);
-        Assert.Equal<LeaseCall>([Calls[0] with { RenewUntil = until }, Calls[1]], RequestSentTo(B, Calls).Calls);
-
-        Feed(new LeaseInput.PeerGone(B));
-        Feed(OlderPeerUp(B));
-        Assert.Equal<LeaseCall>([Calls[0] with { RenewUntil = until }, Calls[1]], RequestSentTo(B, Calls).Calls);
-    }
-
-    [Fact]
-    public void Only_renewals_wait_for_a_first_reading_of_an_older_holders_clock()
-    {
-        Feed(OlderPeerUp(B));
-        Assert.Equal<LeaseCall>([Calls[1]], RequestSentTo(B, [Calls[1] with { NotAfter = Now + LeaseClock.CallDelayMax }]).Calls);
-
-        // To read the holder's clock, the core sends a call that has no effect: end the lease unless it was renewed since time zero.
-        var clockRequest = RequestSentTo(B, Calls);
-        Assert.Equal<LeaseCall>([EndAgain(Calls[0].Id, default)], clockRequest.Calls);
-
-        var clock = new MonotonicTime(TimeSpan.FromSeconds(20).Ticks);
-        Now += TimeSpan.FromSeconds(0.25);
-        var effects = AnswerWithClock(B, clockRequest, clock);
-        var request = Request(effects);
-        Assert.Equal<LeaseCall>([Calls[0] with { RenewUntil = clock + TimeSpan.FromSeconds(1.05) }, Calls[1]], request.Calls);
-        Assert.Contains(new LeaseEffect.ScheduleTimer(request.Token, TimeSpan.FromSeconds(0.75)), effects);
-        Assert.Equal([new LeaseEffect.RequestCompleted(9, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, request.Token)));
-    }
-
-    [Fact]
-    public void Request_is_unanswered_if_an_older_holder_does_not_report_its_clock()
-    {
-        Feed(OlderPeerUp(B));
-        var clockRequest = RequestSentTo(B, [Calls[0]]);
-
-        Assert.Equal(
-            [new LeaseEffect.RequestCompleted(9, LeaseOutcome.Unanswered, default)],
-            Feed(new LeaseInput.AnswerOverdue(clockRequest.Token))
-        );
-        Assert.Empty(AnswerWithClock(B, clockRequest, Now));
-    }
-
-    [Fact]
-    public void Clock_reading_is_discarded_when_a_new_process_takes_the_address()
-    {
-        Feed(OlderPeerUp(B));
-        AnswerWithClock(B, RequestSentTo(B, [Calls[1]]), Now);
-        var next = B with { Incarnation = new Incarnation(2, 2) };
-        Feed(OlderPeerUp(next));
-
-        Assert.Equal<LeaseCall>([EndAgain(Calls[0].Id, default)], RequestSentTo(next, Calls).Calls);
     }
 
     [Fact]
@@ -355,51 +293,6 @@ public sealed class LeaseCoreTests
     }
 
     [Fact]
-    public void End_is_resent_with_its_time_on_an_older_holders_clock()
-    {
-        Feed(OlderPeerUp(B));
-        var ended = new LeaseEnd(Id("alice"), Now);
-        Now += TimeSpan.FromSeconds(10);
-        Assert.Equal(
-            [
-                new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseRequest(FirstToken, [EndAgain(Id("alice"), default)])),
-                new LeaseEffect.ScheduleTimer(FirstToken, TimeSpan.FromSeconds(1)),
-            ],
-            Feed(new LeaseInput.ResendLeaseEnds(B, [ended])),
-            IsSameEffect
-        );
-
-        Now += TimeSpan.FromSeconds(0.5);
-        var clock = new MonotonicTime(TimeSpan.FromSeconds(20).Ticks);
-
-        // The lease ended 10.5 s ago. The core adds 0.1% for clock drift.
-        var since = new MonotonicTime((TimeSpan.FromSeconds(20) - (TimeSpan.FromSeconds(10.5) * 1.001)).Ticks);
-        var second = Feed(AnswerToResentEnd(FirstToken, TrackStatus.AlreadyTracked, clock));
-        Assert.Equal(
-            [
-                new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseRequest(FirstToken + 1, [EndAgain(Id("alice"), since)])),
-                new LeaseEffect.ScheduleTimer(FirstToken + 1, TimeSpan.FromSeconds(0.5)),
-            ],
-            second,
-            IsSameEffect
-        );
-
-        Assert.Empty(Feed(AnswerToResentEnd(FirstToken + 1, TrackStatus.Untracked, clock)));
-        Assert.Equal(0, _core.OutstandingCount);
-    }
-
-    [Fact]
-    public void End_from_before_an_older_holders_start_is_not_resent_with_a_negative_time()
-    {
-        Feed(OlderPeerUp(B));
-        Feed(new LeaseInput.ResendLeaseEnds(B, [new LeaseEnd(Id("alice"), Now + TimeSpan.FromSeconds(-2))]));
-
-        var effects = Feed(AnswerToResentEnd(FirstToken, TrackStatus.AlreadyTracked, new MonotonicTime(TimeSpan.TicksPerSecond)));
-
-        Assert.Equal<LeaseCall>([EndAgain(Id("alice"), default)], Request(effects).Calls);
-    }
-
-    [Fact]
     public void End_is_resent_until_the_holder_answers_or_goes_down()
     {
         Feed(new LeaseInput.ResendLeaseEnds(B, [new LeaseEnd(Id("alice"), Now)]));
@@ -434,11 +327,9 @@ public sealed class LeaseCoreTests
         Assert.Equal(3, _core.OutstandingCount);
     }
 
-    private static LeaseInput OlderPeerUp(NodeId peer) => new LeaseInput.PeerUp(peer) { IsOlder = true };
+    private static LeaseCall EndAgain(PresenceId id, LeaseStamp at) => new LeaseCall.End(id) { NotAfter = at };
 
-    private static LeaseCall EndAgain(PresenceId id, MonotonicTime at) => LeaseCall.End(id) with { NotAfter = at };
-
-    private static LeaseInput AnswerToResentEnd(ulong token, TrackStatus status, MonotonicTime clock) =>
+    private static LeaseInput AnswerToResentEnd(ulong token, TrackStatus status, LeaseStamp clock) =>
         new LeaseInput.MessageReceived(B, new LeaseMessage.LeaseAnswer(token, [new TrackResult(status, null)], clock));
 
     private static bool IsSameEffect(LeaseEffect expected, LeaseEffect seen) =>
@@ -457,7 +348,7 @@ public sealed class LeaseCoreTests
 
     private static PresenceId Id(string key) => new("room:1", key, "lease:http");
 
-    private static LeaseCall Renewal(string key) => LeaseCall.Renewal(Id(key), TimeSpan.FromSeconds(30), meta: null);
+    private static LeaseCall.Renewal Renewal(string key) => new(Id(key), TimeSpan.FromSeconds(30), Meta: null);
 
     private LeaseInput AnswerFrom(NodeId from, ulong token) =>
         new LeaseInput.MessageReceived(from, new LeaseMessage.LeaseAnswer(token, Results, Now));
@@ -470,9 +361,6 @@ public sealed class LeaseCoreTests
 
     private static LeaseMessage.LeaseRequest Request(List<LeaseEffect> effects) =>
         (LeaseMessage.LeaseRequest)effects.OfType<LeaseEffect.SendMessage>().Single().Message;
-
-    private List<LeaseEffect> AnswerWithClock(NodeId holder, LeaseMessage.LeaseRequest request, MonotonicTime clock) =>
-        Feed(new LeaseInput.MessageReceived(holder, new LeaseMessage.LeaseAnswer(request.Token, Results[..request.Calls.Length], clock)));
 
     private List<LeaseEffect> Feed(LeaseInput input)
     {

@@ -98,7 +98,7 @@ public sealed class PartTests : IPartContext
     {
         _leases.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
         var (isAwaited, isComplete) = (true, false);
-        var step = new WriteStep.AtHolders([.. Enumerable.Repeat((0, Peer, LeaseCall.End(Lease)), 5)]);
+        var step = new WriteStep.AtHolders([.. Enumerable.Repeat((0, Peer, (LeaseCall)new LeaseCall.End(Lease)), 5)]);
         _leases.Receive(new ForwardedStep(step, () => isAwaited, () => isComplete = true, _ => Assert.Fail("It was rejected.")), this);
         ReceiveResponse();
         Assert.Equal(2, Sent<LeaseMessage.LeaseRequest>().Count);
@@ -242,7 +242,7 @@ public sealed class PartTests : IPartContext
 
     private List<T> Sent<T>() => [.. _effects.OfType<LeaseEffect.SendMessage>().Select(send => send.Message).OfType<T>()];
 
-    private void ReceiveRequest(ulong token) => Receive(new LeaseMessage.LeaseRequest(token, [LeaseCall.End(Lease)]));
+    private void ReceiveRequest(ulong token) => Receive(new LeaseMessage.LeaseRequest(token, [new LeaseCall.End(Lease)]));
 
     private void ReceiveResponse() =>
         Receive(new LeaseMessage.LeaseAnswer(Sent<LeaseMessage.LeaseRequest>()[^1].Token, [new(TrackStatus.Untracked, null)], default));

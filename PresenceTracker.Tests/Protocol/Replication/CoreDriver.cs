@@ -14,7 +14,7 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
 
     public CoreDriver(int epoch = 0, PublishedState? before = null, ReplicationOptions? options = null)
     {
-        Clock = new LeaseClock(new MonotonicTime(TimeSpan.TicksPerDay), () => Now - default(MonotonicTime));
+        Clock = new LeaseClock(new LeaseStamp(TimeSpan.TicksPerDay), () => Now - default(MonotonicTime));
         _core = new ReplicationCore(
             options ?? new ReplicationOptions(),
             new ReplicaId(Self, 0, epoch),
@@ -41,6 +41,7 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
     public static CoreDriver WithPeer(int epoch = 0, PublishedState? before = null, ReplicationOptions? options = null)
     {
         var core = new CoreDriver(epoch, before, options);
+        core.Clock.Share();
         core.Feed(new MembershipEffect.NodeUp(PeerRecord));
         return core;
     }

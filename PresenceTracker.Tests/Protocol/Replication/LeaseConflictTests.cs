@@ -10,7 +10,7 @@ public sealed class LeaseConflictTests
     private static readonly Meta Own = Metas.From(new { from = "own" });
     private static readonly Meta Foreign = Metas.From(new { from = "peer" });
 
-    private readonly CoreDriver _core = WithPeer();
+    private CoreDriver _core = WithPeer();
 
     [Fact]
     public void Holder_yields_to_a_copy_with_later_writes()
@@ -20,14 +20,6 @@ public sealed class LeaseConflictTests
         var effects = ReceiveCopy(LeaseStamps.All(_core.Clock.Next()));
 
         Assert.Contains(new ReplicationEffect.EndedAutomatically(Lease), effects);
-    }
-
-    [Fact]
-    public void Holder_yields_to_a_copy_of_an_older_release_by_its_term()
-    {
-        Write(Track(Own));
-
-        Assert.Contains(new ReplicationEffect.EndedAutomatically(Lease), ReceiveCopy(stamps: default));
     }
 
     [Fact]
@@ -118,7 +110,8 @@ public sealed class LeaseConflictTests
     [InlineData(1, TrackStatus.Untracked)]
     public void Node_that_started_alone_an_hour_behind_ends_only_what_is_older_than_the_end(int seconds, TrackStatus expected)
     {
-        var trackedAt = _core.Clock.Next() + TimeSpan.FromHours(1);
+        _core = new CoreDriver();
+        var trackedAt = new LeaseStamp(_core.Clock.Next().Ticks) + TimeSpan.FromHours(1);
         Write(Track(Own));
         _core.Advance(Minute);
         _core.Clock.Observe(trackedAt + Minute);

@@ -9,14 +9,15 @@ public sealed class LeaseTakeOverTests
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
     private static readonly PresenceId Lease = new(Room, "alice", "lease:http");
 
-    private readonly CoreDriver _core = new();
+    private readonly CoreDriver _core = WithPeer();
 
     [Fact]
     public void A_repeated_offer_changes_nothing()
     {
-        Assert.Equal(4, Write(Offer(expiresIn: Minute)).Presence!.Term);
+        var offer = Offer(expiresIn: Minute);
+        Assert.Equal(4, Write(offer).Presence!.Term);
 
-        Assert.Empty(Diffs(_core.Write(Offer(expiresIn: Minute))));
+        Assert.Empty(Diffs(_core.Write(offer)));
     }
 
     [Fact]
@@ -56,16 +57,15 @@ public sealed class LeaseTakeOverTests
         Assert.Equal(TimeSpan.FromSeconds(expectedSeconds), held.RenewedAt + held.Duration - _core.Now);
     }
 
-    [Fact]
-    public void A_request_for_the_clock_does_not_end_a_lease_that_is_older_than_the_clock()
-    {
-        Assert.True(Write(Offer(expiresIn: Minute / 2)).Lease!.RenewedAt.Ticks < 0);
-
-        Assert.Equal(TrackStatus.AlreadyTracked, Write(OlderPeerClock.Probe(Lease).ToOperation(() => "")).Result.Status);
-    }
-
     private WriteOperation.TakeOver Offer(TimeSpan expiresIn) =>
-        new(new OfferedLease(Lease, Meta.Empty, Minute, _core.Now + expiresIn, Term: 3), "ref", Until: _core.Now);
+        new(
+            new OfferedLease(Lease, Meta.Empty, Minute, _core.Now + expiresIn, Term: 3)
+            {
+                Stamps = LeaseStamps.All(_core.Clock.Next() + (expiresIn - Minute)),
+            },
+            "ref",
+            Until: _core.Now
+        );
 
     private WriteResult Write(WriteOperation operation) => _core.Write(operation).OfType<ReplicationEffect.Written>().Single().Results[0];
 }
