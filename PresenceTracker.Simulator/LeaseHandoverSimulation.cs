@@ -17,7 +17,6 @@ internal sealed class LeaseHandoverSimulation
     private readonly SlowReceiverChecker _receiverChecker;
     private readonly SimulatedCluster _cluster;
     private readonly LeaseBackends _backends;
-    private SimulatedNode? _job;
 
     private LeaseHandoverSimulation(ulong seed, bool isTraced, TextWriter? trace)
     {
@@ -59,7 +58,7 @@ internal sealed class LeaseHandoverSimulation
         AllStop,
         TracksAndEnds,
         JobCrashes,
-        JobInherits,
+        JobLeaves,
         SlowWebhook,
     }
 
@@ -154,14 +153,14 @@ internal sealed class LeaseHandoverSimulation
             case HandoverKind.TracksAndEnds:
                 TrackAndEndSoon();
                 break;
-            case HandoverKind.JobCrashes:
-                // The job has no backends, so it could get a lease only in the handover.
-                _backends.Avoid(_job = receiver);
+            case HandoverKind.JobCrashes or HandoverKind.JobLeaves:
+                // The job has no backends, so it could get a lease only in the handover. As the newest node, it is asked first.
+                _backends.Avoid(receiver);
+                foreach (var shard in receiver.Shards)
+                    shard.OptOutOfHandovers();
+                if (_kind == HandoverKind.JobLeaves)
+                    Soon(receiver.Leave);
                 TrackAndEndSoon();
-                break;
-            case HandoverKind.JobInherits:
-                // No peer has the option.
-                _backends.Avoid(_job = receiver);
                 break;
         }
 
@@ -169,8 +168,6 @@ internal sealed class LeaseHandoverSimulation
         RunUntil(() => !stopping.IsAlive, $"{stopping} has left");
         if (_kind == HandoverKind.JobCrashes)
             receiver.End("crash");
-        else if (_kind == HandoverKind.JobInherits)
-            Replace(receiver);
     }
 
     private void TrackAndEndSoon()
@@ -216,11 +213,10 @@ internal sealed class LeaseHandoverSimulation
         }
     }
 
-    // The leases that a job tracks itself end with it.
     private void WriteSoon(SimulatedNode stopping)
     {
         if (_kind != HandoverKind.SlowWebhook)
-            _backends.WriteSoon(stopping, tracksNew: stopping != _job);
+            _backends.WriteSoon(stopping);
     }
 
     private void HandOver(SimulatedNode node, Action then)
@@ -228,10 +224,7 @@ internal sealed class LeaseHandoverSimulation
         var (began, waiting) = (_cluster.Events.Now, node.Shards.Count);
         var limit = _kind is HandoverKind.AllStop or HandoverKind.RollingRestart ? 1.5 : 6;
         foreach (var shard in node.Shards)
-            node.Tell(
-                shard.Name,
-                new LeaseHandoverRequested(() => node.Directory.Nodes.Select(Announced), OnCompleted) { IsOnlyInherited = node == _job }
-            );
+            node.Tell(shard.Name, new LeaseHandoverRequested(() => node.Directory.Nodes, OnCompleted));
 
         void OnCompleted(int remaining)
         {
@@ -243,19 +236,12 @@ internal sealed class LeaseHandoverSimulation
                     is HandoverKind.RollingRestart
                         or HandoverKind.ReceiverStops
                         or HandoverKind.TracksAndEnds
-                        or HandoverKind.JobInherits
+                        or HandoverKind.JobCrashes
             )
                 throw Failure($"{node} counts {remaining} leases as lost");
             if (--waiting == 0)
                 node.Call(then);
         }
-    }
-
-    private (NodeRecord, MemberState) Announced((NodeRecord Record, MemberState State) node)
-    {
-        var process = node.Record.Node.Incarnation.ProcessId;
-        var record = node.Record with { HandsLeasesOver = _kind != HandoverKind.JobInherits && process != _job?.ProcessId };
-        return (record, node.State);
     }
 
     private void RunUntil(Func<bool> condition, string description) =>

@@ -15,7 +15,6 @@ services:
       PRESENCE_DISCOVERY_DNS: presence:4053
       PRESENCE_WAIT_FOR_PEERS: "true"
       PRESENCE_HUB_DRAIN_TIMEOUT: 20s
-      PRESENCE_LEASE_HANDOVER: "true"
       PRESENCE_STORE: Host=/run/postgresql;Username=presence;Database=presence
       PRESENCE_API_KEY: ${PRESENCE_API_KEY:?Set it to the output of openssl rand -base64 32}
       PRESENCE_TOKEN: ${PRESENCE_TOKEN:?Set it to the output of openssl rand -base64 32}

@@ -58,7 +58,6 @@ spec:
             - { name: PRESENCE_WAIT_FOR_PEERS, value: "true" }
             - { name: PRESENCE_DISCOVERY_DNS, value: "presence-nodes:4053" }
             - { name: PRESENCE_HUB_DRAIN_TIMEOUT, value: 20s }
-            - { name: PRESENCE_LEASE_HANDOVER, value: "true" }
             - { name: PRESENCE_API_KEY, valueFrom: { secretKeyRef: { name: presence, key: api-key } } }
             - { name: PRESENCE_TOKEN, valueFrom: { secretKeyRef: { name: presence, key: token } } }
             # The Secret has these keys only during a rotation. See docs/operations/secret-rotation.md.

@@ -21,17 +21,17 @@ internal sealed class LeaseDeployScenario(string? host) : Scenario
     public override string Title => "Rolling deployment with leases";
 
     public override string Method =>
-        $"Three standalone servers with `--lease-handover` and a webhook hold {Leases:n0} leases in {Rooms} rooms, which are never "
+        $"Three standalone servers with a webhook hold {Leases:n0} leases in {Rooms} rooms, which are never "
         + "renewed. Three times, a new server starts and an old one gets SIGTERM. Event streams follow all rooms on another server.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
-        const string Baseline = "without the option";
+        const string Baseline = "without a handover";
         var program = host ?? await PublishedPrograms.HostAsync();
         progress("with a handover");
-        var on = await DeployAsync([program, "--lease-handover"]);
+        var on = await DeployAsync([program]);
         progress(Baseline);
-        var off = await DeployAsync([program]);
+        var off = await DeployAsync([program, "--lease-handover=false"]);
         return
         [
             Users($"users shown offline, of {Leases:n0}", on.Absences.ShownOffline, off.Absences.ShownOffline),

@@ -8,7 +8,7 @@ public sealed class LeaseRestartTests(ITestOutputHelper output)
     [Fact]
     public async Task Leases_stay_listed_during_a_rolling_restart()
     {
-        await using var cluster = await HostCluster.StartAsync(3, "--lease-handover");
+        await using var cluster = await HostCluster.StartAsync(3);
 
         await LeasedUsers.AssertStayListedDuringRestartsAsync(cluster);
     }
@@ -20,7 +20,7 @@ public sealed class LeaseRestartTests(ITestOutputHelper output)
         await using var receiver = StartSlowReceiver();
         var url = (await receiver.PrintsAsync("http://.*")).Value;
         using var http = new HttpClient();
-        string[] arguments = ["--lease-handover", "--webhook-url", url, "--webhook-secret", WebhookBackend.Secret];
+        string[] arguments = ["--webhook-url", url, "--webhook-secret", WebhookBackend.Secret];
         await using var cluster = await HostCluster.StartAsync(2, arguments);
         var hosts = cluster.Hosts;
         await Parallel.ForAsync(0, Devices, async (device, _) => await hosts[device % 2].PutAsync("devices", $"device{device}", "1h"));

@@ -30,7 +30,7 @@ public sealed class RedisDeploymentTests(ITestOutputHelper output)
     [RedisFact]
     public async Task Leases_stay_listed_during_a_rolling_deployment()
     {
-        await using var hosts = await RedisHosts.StartAsync(machines: null, "--lease-handover");
+        await using var hosts = await RedisHosts.StartAsync(machines: null);
 
         await LeasedUsers.AssertStayListedDuringRestartsAsync(hosts.Cluster);
     }

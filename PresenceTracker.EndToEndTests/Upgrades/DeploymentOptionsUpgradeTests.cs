@@ -33,7 +33,6 @@ public sealed class DeploymentOptionsUpgradeTests(ITestOutputHelper output)
         await crowd.AssertAllStayedAsync(hosts, Users, began, "3 Hosts upgraded,", output);
         Assert.All(cluster.Logs, log => Assert.DoesNotMatch("fail:|Failed to hand over", log));
 
-        Task UpgradeAsync(HostProcess host) =>
-            cluster.ReplaceAsync(host, HostProcessOptions.CurrentProgram, "--lease-handover", "--wait-for-peers");
+        Task UpgradeAsync(HostProcess host) => cluster.ReplaceAsync(host, HostProcessOptions.CurrentProgram, "--wait-for-peers");
     }
 }

@@ -57,6 +57,39 @@ public sealed class MixedReleaseLeaseTests
         Assert.Contains(tracked, (await paused.ListAsync(Room))["again"]);
     }
 
+    [Fact]
+    public async Task A_rolling_upgrade_loses_no_lease()
+    {
+        using var older = HostFolder.OfRelease(Releases.Previous);
+        await using var cluster = await HostCluster.StartAsync(3, older, "--lease-handover");
+        string[] keys = [.. Enumerable.Range(10, 60).Select(number => $"user{number}")];
+        foreach (var (index, key) in keys.Index())
+        {
+            var host = cluster.Hosts[index % 3];
+            await host.PutAsync(Room, key, Lease);
+            (await host.Http.DeleteAsync(WebServer.PathOf(Room, key, ""))).Dispose();
+            await host.PutAsync(Room, key, Lease);
+        }
+
+        for (var index = 0; index < 3; index++)
+        {
+            await cluster.ReplaceAsync(cluster.Hosts[index], HostProcessOptions.CurrentProgram);
+            await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, keys);
+        }
+    }
+
+    [Fact]
+    public async Task A_Host_of_the_previous_release_receives_leases_with_its_default_settings()
+    {
+        using var older = HostFolder.OfRelease(Releases.Previous);
+        await using var cluster = await StartAsync(older);
+        await cluster.Hosts[0].PutAsync(Room, "ann", Lease);
+
+        await cluster.ReplaceAsync(cluster.Hosts[0]);
+
+        await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, "ann");
+    }
+
     private static async Task<HostCluster> StartAsync(HostFolder older)
     {
         var cluster = await HostCluster.StartAsync(3, older);

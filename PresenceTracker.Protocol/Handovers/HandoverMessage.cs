@@ -16,7 +16,7 @@ public abstract record HandoverMessage : LeaseMessage
     public sealed record Offer(ulong Token, int Shard, MonotonicTime Until, ImmutableArray<OfferedLease> Leases) : HandoverMessage(Shard);
 
     /// <param name="Context">The sequence up to which a node needs the receiver's <paramref name="Replica"/> to list the leases.</param>
-    /// <param name="IsStopping">Whether the receiver took nothing, because it is handing its own leases over.</param>
+    /// <param name="IsStopping">Whether the receiver took nothing, because it is stopping too, or has opted out of handovers.</param>
     public sealed record OfferAnswer(ulong Token, ReplicaId Replica, ulong Context, MonotonicTime Clock, bool IsStopping)
         : HandoverMessage(Replica.Shard);
 

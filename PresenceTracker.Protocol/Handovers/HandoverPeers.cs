@@ -6,15 +6,19 @@ namespace PresenceTracker.Protocol.Handovers;
 /// <summary>The other nodes, by their roles in a handover.</summary>
 internal sealed class HandoverPeers(Func<IEnumerable<(NodeRecord Record, MemberState State)>> nodes)
 {
-    private readonly SortedSet<NodeId> _stopping = [];
+    private readonly SortedSet<NodeId> _declining = [];
+
+    /// <summary>The nodes that are not known to stop or to decline leases, including unreachable ones.</summary>
+    public IEnumerable<(NodeRecord Record, MemberState State)> Staying =>
+        nodes().Where(node => !node.Record.HasWithdrawn && !_declining.Contains(node.Record.Node));
 
     /// <summary>
-    /// The nodes that can take leases, best first. One that hands leases over itself is a server, whereas another may be a short job. A
-    /// rolling restart stops the newest node last, if at all.
+    /// The nodes to offer leases to, best first. One without the option comes last: it declines, unless it runs 0.13. A rolling restart
+    /// stops the newest node last, if at all.
     /// </summary>
     public IEnumerable<NodeId> Receivers =>
-        from node in nodes()
-        where node.State != MemberState.Down && !node.Record.HasWithdrawn && !_stopping.Contains(node.Record.Node)
+        from node in Staying
+        where node.State != MemberState.Down
         orderby node.State == MemberState.Up descending, node.Record.HandsLeasesOver descending, node.Record.Node.Incarnation descending
         select node.Record.Node;
 
@@ -26,9 +30,7 @@ internal sealed class HandoverPeers(Func<IEnumerable<(NodeRecord Record, MemberS
 
     public bool IsLive(NodeId node) => nodes().Any(known => known.State != MemberState.Down && known.Record.Node == node);
 
-    public bool HandsLeasesOver(NodeId node) => nodes().Any(known => known.Record.HandsLeasesOver && known.Record.Node == node);
-
-    public void MarkStopping(NodeId node) => _stopping.Add(node);
+    public void MarkDeclining(NodeId node) => _declining.Add(node);
 }
 
 /// <summary>Asks <see cref="LeasesPart"/> to send a shard's message.</summary>

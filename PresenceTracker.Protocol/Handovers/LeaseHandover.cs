@@ -19,9 +19,6 @@ internal sealed class LeaseHandover
     private readonly ReplicationWaits _waits;
     private readonly RelayedWrites _writes;
     private readonly Action<ShardRequest, IPartContext> _writeNow;
-
-    // Null if the handover covers all leases.
-    private readonly LookupTable<PresenceId, bool>? _inherited;
     private readonly List<LeaseHandoverRequested> _requests = [];
     private readonly LookupTable<PresenceId, bool> _counted = new();
     private ReplicationCore _core;
@@ -33,11 +30,10 @@ internal sealed class LeaseHandover
     public LeaseHandover(LeaseHandoverRequested first, ReplicationCore core, LeaseClock clock, Action<ShardRequest, IPartContext> writeNow)
     {
         (_peers, _core, _writeNow) = (new HandoverPeers(first.Nodes), core, writeNow);
-        _inherited = first.IsOnlyInherited ? new() : null;
         _offers = new LeaseOffers(_peers, core.Self.Node.Incarnation.ProcessId);
         _waits = new ReplicationWaits(_peers);
         Postponed = new PostponedWrites(_offers);
-        _writes = new RelayedWrites(_peers, _offers, _waits, Postponed, clock, Covers);
+        _writes = new RelayedWrites(_peers, _offers, _waits, Postponed, clock);
         BeginEpoch(core);
     }
 
@@ -49,14 +45,12 @@ internal sealed class LeaseHandover
     public static bool AppliesTo(PresenceId id) =>
         id.Owner.StartsWith(WriteOperation.LeasePrefix, StringComparison.Ordinal) && id.Topic != BanLease.Topic;
 
-    public bool Covers(PresenceId id) => _inherited?.Contains(id) ?? AppliesTo(id);
-
     public bool HasOffered(PresenceId id) => _offers.Find(id) is not null;
 
     /// <summary>Whether the lease's writes go to its next holder. One that is only queued competes with other copies as usual.</summary>
     /// <param name="isNew">Whether the local copy is being tracked now, so that its write is still to be relayed.</param>
     public bool IsMoving(PresenceId id, bool isNew) =>
-        (isNew && Covers(id)) || _offers.IsNew(id) || HasOffered(id) || _offers.IsUnsettled(id);
+        (isNew && AppliesTo(id)) || _offers.IsNew(id) || HasOffered(id) || _offers.IsUnsettled(id);
 
     /// <summary>Whether the shard keeps its copy of a moving lease until the release, although it lists a newer one.</summary>
     public bool Keeps(Presence own, Presence newer) => _offers.IsUnsettled(own.Id) || own.IsInvisible || !newer.IsInvisible;
@@ -158,8 +152,7 @@ internal sealed class LeaseHandover
 
     private void Begin(MonotonicTime now)
     {
-        List<PresenceId> leases = [.. _inherited is null ? _core.Set.LocalLeases.Where(AppliesTo) : _core.Leases.Inherited];
-        leases.ForEach(id => _inherited?[id] = true);
+        List<PresenceId> leases = [.. _core.Set.LocalLeases.Where(AppliesTo)];
         _deadline = new HandoverDeadline(leases, _requests[0].TimeLimit, now);
 
         // A lease that is left from an earlier request has ended on the other nodes, and must not return without a renewal.
@@ -175,7 +168,7 @@ internal sealed class LeaseHandover
         {
             var remaining = _deadline?.Leases.FindAll(id => IsUnconfirmed(id) && !_counted.Contains(id)) ?? [];
             remaining.ForEach(id => _counted[id] = true);
-            request.Complete(remaining.Count);
+            request.Complete(_peers.Staying.Any() ? remaining.Count : 0);
         }
 
         _requests.Clear();

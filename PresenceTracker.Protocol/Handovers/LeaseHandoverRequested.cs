@@ -6,7 +6,10 @@ namespace PresenceTracker.Protocol.Handovers;
 /// Makes a shard hand its leases over, now and for as long as it runs. A repeated request waits for the leases that were tracked since.
 /// </summary>
 /// <param name="Nodes">Returns the current <see cref="NodeDirectory.Nodes"/>.</param>
-/// <param name="Complete">Called when the node may withdraw or leave, with the number of leases that no peer has confirmed.</param>
+/// <param name="Complete">
+/// Called when the node may withdraw or leave, with the number of leases that no peer has confirmed. That is 0 if no peer stays that could
+/// have taken them.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeaseHandoverRequested(Func<IEnumerable<(NodeRecord Record, MemberState State)>> Nodes, Action<int> Complete)
     : IPartMessage
@@ -15,7 +18,4 @@ public sealed record LeaseHandoverRequested(Func<IEnumerable<(NodeRecord Record,
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(8);
 
     internal TimeSpan TimeLimit { get; init; } = Timeout;
-
-    /// <summary>Whether the node's own leases end with it, so that it passes on only those that other nodes have handed over.</summary>
-    internal bool IsOnlyInherited { get; init; }
 }

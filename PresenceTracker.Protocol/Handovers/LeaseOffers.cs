@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Handovers;
 
 /// <summary>
 /// Offers a shard's leases to one receiver, a message at a time, and remembers where each went. The first message is empty: its answer
-/// shows that the receiver stays, and has its clock. A receiver that stops or is silent is replaced by the next.
+/// shows that the receiver stays, and has its clock. A receiver that declines or is silent is replaced by the next.
 /// </summary>
 /// <param name="firstToken">Must differ between runs of the process.</param>
 internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
@@ -89,7 +89,7 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
 
         if (answer.IsStopping)
         {
-            peers.MarkStopping(from);
+            peers.MarkDeclining(from);
             foreach (var id in ids.Where(_offered.ContainsKey))
                 _offered[id] = _offered[id] with { Receiver = null };
             ChangeReceiver();
@@ -128,7 +128,7 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
             if (TakeBatch(core, mustWait, receiver, lead) is ({ Count: > 0 } ids, var leases))
                 Send(receiver, now + lead + AnswerWait, ids, leases);
         }
-        else if (peers.Receivers.MinBy(PenaltyOf) is { } next)
+        else if (peers.Receivers.MinBy(peer => _missedAnswers.GetValueOrDefault(peer)) is { } next)
         {
             _receiver = null;
             Send(next, until: default, [], []);
@@ -148,9 +148,6 @@ internal sealed class LeaseOffers(HandoverPeers peers, ulong firstToken)
             HandoverPeers.Send(to, new HandoverMessage.Offer(_token, core.Self.Shard, until, leases), context);
         }
     }
-
-    // A busy server gets a second attempt before the leases go to a node that may be a short job.
-    private int PenaltyOf(NodeId receiver) => _missedAnswers.GetValueOrDefault(receiver) + (peers.HandsLeasesOver(receiver) ? 0 : 1);
 
     private void Enqueue(Queue<PresenceId> queue, PresenceId id)
     {

@@ -8,12 +8,12 @@ namespace PresenceTracker.Protocol.Handovers;
 internal sealed class OfferRequest(
     NodeId from,
     HandoverMessage.Offer offer,
-    bool isStopping,
+    bool declines,
     Func<string> nextRef,
     Func<ReplicationCore> core
 )
     : ShardRequest(
-        isStopping ? [] : [.. offer.Leases.Select(lease => new WriteOperation.TakeOver(lease, nextRef(), offer.Until))],
+        declines ? [] : [.. offer.Leases.Select(lease => new WriteOperation.TakeOver(lease, nextRef(), offer.Until))],
         mayBeRejected: true
     )
 {
@@ -21,6 +21,6 @@ internal sealed class OfferRequest(
     {
         var (set, now) = (core().Set, context.Now);
         if (results.IsEmpty || now <= offer.Until)
-            HandoverPeers.Send(from, new HandoverMessage.OfferAnswer(offer.Token, set.Self, set.Context, now, isStopping), context);
+            HandoverPeers.Send(from, new HandoverMessage.OfferAnswer(offer.Token, set.Self, set.Context, now, declines), context);
     }
 }

@@ -12,14 +12,12 @@ namespace PresenceTracker.Protocol.Handovers;
 /// <param name="offers">Knows where each lease went, and queues those that must be offered.</param>
 /// <param name="waits">Tracks whether the peers have the local copies of new leases.</param>
 /// <param name="postponed">Holds the writes that the local copies do not show yet.</param>
-/// <param name="covers">Whether a presence takes part in the handover.</param>
 internal sealed class RelayedWrites(
     HandoverPeers peers,
     LeaseOffers offers,
     ReplicationWaits waits,
     PostponedWrites postponed,
-    LeaseClock clock,
-    Predicate<PresenceId> covers
+    LeaseClock clock
 )
 {
     // Half of the time that a forwarding peer waits. It must not take the lease over because this node's receiver is silent.
@@ -37,7 +35,7 @@ internal sealed class RelayedWrites(
     {
         var write = new WaitingWrite(request, [.. results], now + WaitMax);
         List<(int Index, NodeId Holder, LeaseCall Call)> calls = [];
-        foreach (var (index, operation) in request.Operations.Index().Where(one => covers(one.Item.Id)))
+        foreach (var (index, operation) in request.Operations.Index().Where(one => LeaseHandover.AppliesTo(one.Item.Id)))
         {
             var status = results[index].Result.Status;
             if (status == TrackStatus.Tracked)

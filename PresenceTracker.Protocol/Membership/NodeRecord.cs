@@ -16,7 +16,7 @@ public sealed record NodeRecord(NodeId Node, ulong Refutation, ImmutableArray<Sh
     /// <summary>Whether the node has withdrawn its presences: see <see cref="MembershipInput.WithdrawalRequested"/>. Never reset.</summary>
     public bool HasWithdrawn { get; init; }
 
-    /// <summary>Whether the node hands its leases over when it stops.</summary>
+    /// <summary>Whether the node hands its leases over when it stops, and takes those of others.</summary>
     public bool HandsLeasesOver { get; init; }
 
     /// <summary>Returns the id under which the node's shard replicates its presences in its current epoch.</summary>

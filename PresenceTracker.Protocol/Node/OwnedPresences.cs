@@ -225,9 +225,6 @@ internal sealed class OwnedPresence(Presence presence, object? actor)
     /// <summary>The owner is gone, and the shard has been told to end the presence.</summary>
     public bool IsEnding { get; set; }
 
-    /// <inheritdoc cref="ReplayedPresence.IsInherited"/>
-    public bool IsInherited { get; set; }
-
     /// <summary>Null if the owner is not a lease.</summary>
     public HeldLease? Lease { get; set; }
 }

@@ -85,7 +85,7 @@ public sealed class OwnersPart(int shardCount)
                 Renew(presence, lease, startsAt: now);
                 break;
             case WriteOperation.TakeOver when result is { Presence: { } presence, Lease: { } lease }:
-                Renew(presence, lease, startsAt: lease.RenewedAt).IsInherited = true;
+                Renew(presence, lease, startsAt: lease.RenewedAt);
                 break;
             case WriteOperation.Track when result.Presence is { } presence:
                 // A track call proves that the connection is open, so clear any earlier disconnected state.
@@ -107,7 +107,7 @@ public sealed class OwnersPart(int shardCount)
     }
 
     /// <param name="startsAt">When the lease's duration begins, unless the shard has a later renewal than this write.</param>
-    private OwnedPresence Renew(Presence presence, HeldLease lease, MonotonicTime startsAt)
+    private void Renew(Presence presence, HeldLease lease, MonotonicTime startsAt)
     {
         var owned = _owned.Put(presence, actor: null);
         if (owned.Lease?.Stamps.Renewal != lease.Stamps.Renewal)
@@ -118,7 +118,6 @@ public sealed class OwnersPart(int shardCount)
         }
 
         owned.Lease = lease;
-        return owned;
     }
 
     private void Remove(PresenceId id, IPartContext context)
@@ -146,11 +145,7 @@ public sealed class OwnersPart(int shardCount)
 
         foreach (var (batch, isLast) in Batches(byIsEnding[false]))
         {
-            var presences = batch.Select(owned => new ReplayedPresence(owned.Presence, owned.IsDisconnected)
-            {
-                Lease = owned.Lease,
-                IsInherited = owned.IsInherited,
-            });
+            var presences = batch.Select(owned => new ReplayedPresence(owned.Presence, owned.IsDisconnected) { Lease = owned.Lease });
             context.Tell(Part.Shard0 + shard, new ReplicationInput.Replayed(epoch, [.. presences], isLast));
         }
     }

@@ -37,6 +37,9 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     /// <summary>Returns a ref (unique version id) that no presence has yet. Only a shard whose leases meet other nodes needs it.</summary>
     internal Func<string> NextRef { get; init; } = () => throw new InvariantViolationException("The shard has no source of refs.");
 
+    /// <summary>False if the node has opted out of handovers.</summary>
+    internal bool TakesLeasesOver { get; set; } = true;
+
     /// <summary>The core of the current epoch; null before the first epoch, and once the shard stays down.</summary>
     internal ReplicationCore? Core { get; private set; }
 
@@ -110,7 +113,10 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 _handover.Receive(message, context);
                 break;
             case HandoverMessageReceived(var from, HandoverMessage.Offer offer):
-                AddToBatch(new OfferRequest(from, offer, isStopping: _handover is not null, NextRef, () => Core!), context);
+                AddToBatch(
+                    new OfferRequest(from, offer, declines: _handover is not null || !TakesLeasesOver, NextRef, () => Core!),
+                    context
+                );
                 break;
             case HandoverMessageReceived(var from, HandoverMessage.ProgressRequest(var replica)):
                 HandoverPeers.Send(from, new HandoverMessage.Progress(replica, Core!.Set.PositionOf(replica)?.Context ?? 0), context);

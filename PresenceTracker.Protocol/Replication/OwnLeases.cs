@@ -23,14 +23,10 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
     private static readonly TrackResult NotTracked = new(TrackStatus.NotTracked, null);
 
     private readonly LookupTable<PresenceId, HeldLease> _held = new();
-    private readonly LookupTable<PresenceId, bool> _inherited = new();
     private readonly List<PresenceId> _contested = [];
 
     /// <summary>Null unless the node is stopping.</summary>
     public LeaseHandover? Handover { get; set; }
-
-    /// <summary>The local leases that stopping nodes have handed over to this one.</summary>
-    public IEnumerable<PresenceId> Inherited => _inherited.Count == 0 ? [] : set.LocalLeases.Where(_inherited.Contains);
 
     /// <returns>Null if this node does not hold the lease.</returns>
     public HeldLease? Find(PresenceId id) => _held.TryGet(id, out var held) ? held : null;
@@ -49,11 +45,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         return hasLaterWrite;
     }
 
-    public void Forget(PresenceId id)
-    {
-        if (_held.Remove(id))
-            _inherited.Remove(id);
-    }
+    public void Forget(PresenceId id) => _held.Remove(id);
 
     /// <inheritdoc cref="PostponedWrites.TryAdd"/>
     public TrackResult? TryPostpone(WriteOperation operation, MonotonicTime now)
@@ -94,7 +86,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         }
 
         var term = set.NextTerm(track.Id);
-        if (Handover?.Covers(track.Id) == true)
+        if (Handover is not null && LeaseHandover.AppliesTo(track.Id))
             (track, term, lease) = AsProvisional(track, term, lease, now);
         _held[track.Id] = lease.Held;
         return set.Track(track with { Meta = lease.Meta, IsInvisible = lease.IsInvisible }, term);
@@ -161,7 +153,6 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         // The offer can arrive before the sender's presence, so this node may not know its term, and may still have an older presence.
         var term = (int)Math.Clamp(offer.Term + 1L + offer.Retries, set.NextTerm(id), int.MaxValue);
         _held[id] = lease.Held;
-        _inherited[id] = true;
         UntrackMoved(id, CauseOfReplacement(lease.IsInvisible));
         silentOwners.OnEnded(id, now);
 
@@ -232,8 +223,6 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         };
         if (replayed.Lease is { } held)
             _held[presence.Id] = held;
-        if (replayed.IsInherited)
-            _inherited[presence.Id] = true;
         set.Track(track, presence.Term);
     }
 

@@ -78,7 +78,4 @@ public readonly record struct ReplayedPresence(Presence Presence, bool IsDisconn
 {
     /// <summary>Null for other owners.</summary>
     internal HeldLease? Lease { get; init; }
-
-    /// <summary>Whether it is a lease that a stopping node has handed over to this one.</summary>
-    internal bool IsInherited { get; init; }
 }

@@ -28,6 +28,8 @@ internal sealed class SimulatedShard : SimulatedPart
 
     public ReplicationCore Core => _part.Core!;
 
+    public void OptOutOfHandovers() => _part.TakesLeasesOver = false;
+
     public PublishedView View { get; } = new();
 
     /// <summary>Whether the shard has ever crashed. Only then may a request fail with a crash.</summary>

@@ -42,11 +42,10 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
     /// <summary>Makes no more calls through a node, because its application has stopped.</summary>
     public void Avoid(SimulatedNode node) => _avoided.Add(node);
 
-    public void WriteSoon(SimulatedNode stopping, bool tracksNew)
+    public void WriteSoon(SimulatedNode stopping)
     {
         _stopping.Add(stopping);
-        if (tracksNew)
-            Create(stopping, NextDuration());
+        Create(stopping, NextDuration());
         foreach (var lease in leases.Values.Where(_ => prng.Chance(0.4)))
             cluster.Events.After(NextDelay(), () => Write(lease, stopping));
     }

@@ -42,7 +42,7 @@ public sealed class PresenceNewsTests
     public async Task A_lease_handover_publishes_no_news()
     {
         var seed = FreePorts.Take();
-        var settings = $"{ClusterSettings(seed)}\npresence.cluster.diffs = on\npresence.lease-handover = on";
+        var settings = $"{ClusterSettings(seed)}\npresence.cluster.diffs = on";
         await using var publisher = PresenceNode.Start(new PresenceTrackerOptions { NodePort = seed, Hocon = settings });
         await publisher.Tracker.Ready.InTime();
         var received = new ConcurrentQueue<PresenceNews>();

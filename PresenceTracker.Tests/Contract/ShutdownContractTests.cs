@@ -79,6 +79,7 @@ public sealed class ShutdownContractTests : VirtualNodesTest
             services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(service));
             services.Configure<HostOptions>(host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan);
             services.Configure<PresenceHubOptions>(hub => hub.DrainTimeout = Seconds(5));
+            services.Configure<PresenceTrackerOptions>(node => node.LeaseHandover = false);
             if (peer is not null)
                 services.Configure<PresenceTrackerOptions>(node => node.Seeds.Add(peer.Self.Address));
         });

@@ -3,7 +3,7 @@ namespace PresenceTracker.Tests.Leases;
 /// <summary>The order of calls survives the arrival of nodes that have served calls with a wrong wall clock.</summary>
 public sealed class ClockStepTests : LeaseClusterTest
 {
-    private const string Settings = "\npresence.lease-handover = on\npresence.wait-for-peers = off\n";
+    private const string Settings = "\npresence.wait-for-peers = off\n";
 
     private readonly RecordedLease _lease;
 

@@ -6,14 +6,15 @@ namespace PresenceTracker.Tests.Leases;
 /// <summary>The leases of a node that stops with <see cref="PresenceTrackerOptions.LeaseHandover"/>.</summary>
 public sealed class LeaseHandoverTests : VirtualHostsTest
 {
-    private const string On = "\npresence.lease-handover = on\n";
+    // A stalled node is not suspected.
+    private const string RareProbes = "\npresence.membership.protocol-period = 10s\n";
 
     private static readonly Meta Away = Metas.From(new { status = "away" });
 
     [Fact]
     public async Task Leases_stay_listed_through_three_handovers_and_expire_on_time()
     {
-        var nodes = (await StartClusterAsync(On, count: 2)).Select(node => node.Tracker).ToArray();
+        var nodes = (await StartClusterAsync(count: 2)).Select(node => node.Tracker).ToArray();
         var (reader, holder, trackedAt) = (nodes[0], nodes[1], Time.GetUtcNow());
         await holder.TrackManyAsync([
             .. Enumerable.Range(0, 300).Select(user => new TrackRequest(Room, $"{user}", Owner.Lease(Seconds(70)), Away)),
@@ -25,7 +26,7 @@ public sealed class LeaseHandoverTests : VirtualHostsTest
 
         for (var restart = 0; restart < 3; restart++)
         {
-            var next = StartNode(options => options.Seeds.Add(reader.Self.Address), On).Tracker;
+            var next = StartNode(options => options.Seeds.Add(reader.Self.Address)).Tracker;
             await Time.AdvanceAsync(Seconds(5));
             await Time.RunAsync(holder.LeaveAsync());
             holder = next;
@@ -46,8 +47,8 @@ public sealed class LeaseHandoverTests : VirtualHostsTest
     }
 
     [Theory]
-    [InlineData("", false)]
-    [InlineData(On, true)]
+    [InlineData("\npresence.lease-handover = off\n", false)]
+    [InlineData("", true)]
     public async Task Only_leases_outlive_their_node_and_only_with_the_option(string hocon, bool outlives)
     {
         var nodes = await StartClusterAsync(hocon, count: 2);
@@ -97,11 +98,9 @@ public sealed class LeaseHandoverTests : VirtualHostsTest
     [Fact]
     public async Task A_lease_goes_to_the_next_peer_if_its_receiver_accepts_it_and_then_stalls()
     {
-        // A stalled node is not suspected.
-        const string RareProbes = "\npresence.membership.protocol-period = 10s\n";
         using var log = new RecordingLoggerProvider("PresenceTracker");
         using var loggers = new LoggerFactory([log]);
-        var stopping = StartNode(options => options.LoggerFactory = loggers, $"{On}{RareProbes}akka.loglevel = WARNING\n").Tracker;
+        var stopping = StartNode(options => options.LoggerFactory = loggers, $"{RareProbes}akka.loglevel = WARNING\n").Tracker;
         var peer = StartNode(options => options.Seeds.Add(stopping.Self.Address), RareProbes).Tracker;
         await Time.AdvanceAsync(Seconds(5));
         var receiver = StartNode(options => options.Seeds.Add(peer.Self.Address), $"{RareProbes}presence.flush-window = 1s\n").Tracker;
@@ -194,14 +193,14 @@ public sealed class LeaseHandoverTests : VirtualHostsTest
     }
 
     [Theory]
-    [InlineData("none", 0.1, true)]
+    [InlineData("none", 0.1, false)]
     [InlineData("unreachable", 7.1, true)]
     [InlineData("running", 0.5, false)]
     public async Task A_warning_counts_the_leases_that_no_peer_took(string peer, double secondsMax, bool warns)
     {
         using var log = new RecordingLoggerProvider("PresenceTracker");
         using var loggers = new LoggerFactory([log]);
-        var stopping = StartNode(options => options.LoggerFactory = loggers, $"{On}akka.loglevel = WARNING\n").Tracker;
+        var stopping = StartNode(options => options.LoggerFactory = loggers, "\nakka.loglevel = WARNING\n").Tracker;
         var other = peer == "none" ? null : StartNode(options => options.Seeds.Add(stopping.Self.Address)).Tracker;
         await Time.AdvanceAsync(Seconds(5));
         await stopping.TrackManyAsync([new(Room, "bot", LongLease, Away), new("lobby", "cat", LongLease, Away)]);
@@ -222,13 +221,13 @@ public sealed class LeaseHandoverTests : VirtualHostsTest
     public async Task A_second_warning_counts_only_the_leases_that_were_tracked_after_the_withdrawal()
     {
         using var log = new RecordingLoggerProvider("PresenceTracker");
-        var host = await StartHostAsync(seed: null, services =>
+        var peer = (await StartClusterAsync(RareProbes, count: 1))[0].Tracker;
+        var host = await StartHostAsync(peer, services =>
             services
                 .AddLogging(logging => logging.AddProvider(log))
-                .Configure<PresenceTrackerOptions>(options =>
-                    (options.LeaseHandover, options.Hocon) = (true, $"{options.Hocon}\nakka.loglevel = WARNING")
-                )
+                .Configure<PresenceTrackerOptions>(options => options.Hocon += $"{RareProbes}akka.loglevel = WARNING")
         );
+        InMemoryTransport.Of(peer).LosesFrames = true;
         Task TrackAsync(params string[] keys) =>
             Time.RunAsync(host.Tracker.TrackManyAsync([.. keys.Select(key => new TrackRequest(Room, key, LongLease, Away))]));
 
@@ -249,13 +248,10 @@ public sealed class LeaseHandoverTests : VirtualHostsTest
     private static List<string> WarningsIn(RecordingLoggerProvider log) =>
         [.. log.Entries.Select(entry => entry.Text).Where(text => text.Contains("Failed to hand over", StringComparison.Ordinal))];
 
-    // The peer does not have the option.
     private async Task<(JobHost Host, Tracker Peer)> StartPairAsync()
     {
         var peer = (await StartClusterAsync(count: 1))[0].Tracker;
-        var host = await StartHostAsync(peer, services =>
-            services.Configure<PresenceTrackerOptions>(options => options.LeaseHandover = true)
-        );
+        var host = await StartHostAsync(peer);
         await host.Tracker.TrackAsync(Room, "bot", LongLease);
         await Time.UntilAsync(() => peer.IsOnline("bot"));
         return (host, peer);

@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Leases;
 /// <summary>What readers see while a stopping node hands a lease over, and where the lease goes.</summary>
 public sealed class LeaseMoveTests : VirtualHostsTest
 {
-    private const string On = "\npresence.lease-handover = on\n";
+    private const string Off = "\npresence.lease-handover = off\n";
 
     // A silent node is not suspected during a test.
     private const string RareProbes = "\npresence.membership.protocol-period = 60s\n";
@@ -35,7 +35,7 @@ public sealed class LeaseMoveTests : VirtualHostsTest
     [Fact]
     public async Task A_handler_of_the_receiving_nodes_own_presences_gets_a_join_and_later_the_leave()
     {
-        var holder = (await StartClusterAsync(On, count: 1))[0].Tracker;
+        var holder = (await StartClusterAsync(count: 1))[0].Tracker;
         var host = await StartHostAsync(holder, services => services.AddPresenceHandler<RecordingHandler>());
         var handler = (RecordingHandler)host.Host.Services.GetRequiredService<IPresenceHandler>();
         await Time.RunAsync(holder.TrackAsync(Room, "bot", Owner.Lease(Seconds(10))));
@@ -49,7 +49,7 @@ public sealed class LeaseMoveTests : VirtualHostsTest
     [Fact]
     public async Task A_handler_of_the_receiving_node_gets_a_leave_for_each_join_if_the_offer_overtakes_the_lease()
     {
-        var holder = (await StartClusterAsync($"{On}{RareProbes}presence.flush-window = 1s\n", count: 1))[0].Tracker;
+        var holder = (await StartClusterAsync($"{RareProbes}presence.flush-window = 1s\n", count: 1))[0].Tracker;
         var silent = await StartPeerAsync(holder, RareProbes);
         var host = await StartHostAsync(holder, services => services.AddPresenceHandler<RecordingHandler>());
         var handler = (RecordingHandler)host.Host.Services.GetRequiredService<IPresenceHandler>();
@@ -116,7 +116,7 @@ public sealed class LeaseMoveTests : VirtualHostsTest
     [Fact]
     public async Task A_short_renewal_that_takes_a_queued_lease_over_is_not_undone_by_its_offer()
     {
-        var nodes = await StartClusterAsync(On + RareProbes, count: 2);
+        var nodes = await StartClusterAsync(RareProbes, count: 2);
         var (holder, peer) = (nodes[0].Tracker, nodes[1].Tracker);
         await holder.TrackAsync(Room, "bot", LongLease);
         await Time.AdvanceAsync(Seconds(2));
@@ -137,7 +137,7 @@ public sealed class LeaseMoveTests : VirtualHostsTest
     public async Task Leases_go_to_a_peer_with_the_option_although_one_without_it_is_newer()
     {
         var (_, holder, server) = await StartAsync();
-        var job = await StartPeerAsync(server, hocon: "");
+        var job = await StartPeerAsync(server, Off);
 
         await Time.RunAsync(holder.LeaveAsync());
 
@@ -147,9 +147,9 @@ public sealed class LeaseMoveTests : VirtualHostsTest
     [Fact]
     public async Task A_peer_with_the_option_gets_the_leases_although_it_misses_one_offer()
     {
-        var nodes = await StartClusterAsync(On + RareProbes, count: 2);
+        var nodes = await StartClusterAsync(RareProbes, count: 2);
         var (holder, server) = (nodes[0].Tracker, nodes[1].Tracker);
-        var job = await StartPeerAsync(server, RareProbes);
+        var job = await StartPeerAsync(server, Off + RareProbes);
         await Time.RunAsync(holder.TrackAsync(Room, "bot", LongLease));
         await Time.AdvanceAsync(Seconds(1));
         InMemoryTransport.Of(server).LosesFrames = true;
@@ -163,22 +163,6 @@ public sealed class LeaseMoveTests : VirtualHostsTest
         Assert.Equal(server.Self, Assert.Single(job.GetByKey("bot")).Node);
     }
 
-    [Fact]
-    public async Task A_node_without_the_option_passes_on_the_leases_that_it_inherited_and_no_others()
-    {
-        var holder = (await StartClusterAsync(On, count: 1))[0].Tracker;
-        var job = await StartPeerAsync(holder, hocon: "");
-        await Time.RunAsync(Task.WhenAll(holder.TrackAsync(Room, "bot", LongLease), job.TrackAsync(Room, "job", LongLease)));
-        await Time.RunAsync(holder.LeaveAsync());
-        var server = await StartPeerAsync(job, On);
-        await Time.RunAsync(server.TrackOrUpdateAsync(Room, "bot", LongLease, Away));
-
-        await Time.RunAsync(job.LeaveAsync());
-        await Time.AdvanceAsync(Seconds(5));
-
-        Assert.Equal([("bot", $"{Away}")], server.List(Room).Select(presence => (presence.Key, $"{presence.Meta}")));
-    }
-
     [Theory]
     [InlineData("", false)]
     [InlineData("presence.lease-handover-timeout = 20s\n", true)]
@@ -186,7 +170,7 @@ public sealed class LeaseMoveTests : VirtualHostsTest
     {
         using var log = new RecordingLoggerProvider("PresenceTracker");
         using var loggers = new LoggerFactory([log]);
-        var holder = StartNode(options => options.LoggerFactory = loggers, $"{On}{RareProbes}{hocon}akka.loglevel = WARNING\n").Tracker;
+        var holder = StartNode(options => options.LoggerFactory = loggers, $"{RareProbes}{hocon}akka.loglevel = WARNING\n").Tracker;
         var peer = await StartPeerAsync(holder, RareProbes);
         await Time.RunAsync(holder.TrackAsync(Room, "bot", LongLease));
         await Time.AdvanceAsync(Seconds(1));
@@ -208,9 +192,7 @@ public sealed class LeaseMoveTests : VirtualHostsTest
     {
         var peer = (await StartClusterAsync(RareProbes, count: 1))[0].Tracker;
         var host = await StartHostAsync(peer, services =>
-            services.Configure<PresenceTrackerOptions>(options =>
-                options.Hocon += $"{On}{RareProbes}presence.lease-handover-timeout = 4s\n"
-            )
+            services.Configure<PresenceTrackerOptions>(options => options.Hocon += $"{RareProbes}presence.lease-handover-timeout = 4s\n")
         );
         await Time.RunAsync(host.Tracker.TrackAsync(Room, "bot", LongLease));
         InMemoryTransport.Of(peer).LosesFrames = true;
@@ -244,8 +226,8 @@ public sealed class LeaseMoveTests : VirtualHostsTest
     // The receiver is the newest node.
     private async Task<(Tracker Reader, Tracker Holder, Tracker Receiver)> StartAsync()
     {
-        var nodes = (await StartClusterAsync(On, count: 2)).Select(node => node.Tracker).ToArray();
-        var receiver = await StartPeerAsync(nodes[0], On);
+        var nodes = (await StartClusterAsync(count: 2)).Select(node => node.Tracker).ToArray();
+        var receiver = await StartPeerAsync(nodes[0], hocon: "");
         await nodes[1].TrackAsync(Room, "bot", LongLease);
         await Time.AdvanceAsync(Seconds(5));
         return (nodes[0], nodes[1], receiver);

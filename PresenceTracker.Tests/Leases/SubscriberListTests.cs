@@ -10,7 +10,6 @@ namespace PresenceTracker.Tests.Leases;
 public sealed class SubscriberListTests : VirtualHostsTest
 {
     private const string OneShard = "\npresence.shards = 1\n";
-    private const string Handover = OneShard + "presence.lease-handover = on\n";
     private const string TinyQueue = OneShard + "presence.subscriber-queue = 1\n";
 
     private static readonly string[] Keys = [.. Enumerable.Range(0, 50).Select(index => $"user{index}")];
@@ -127,7 +126,7 @@ public sealed class SubscriberListTests : VirtualHostsTest
 
     private async Task<(PresenceNode Holder, JobHost Reader)> StartAsync(string hocon, Action<IServiceCollection>? add = null)
     {
-        var holder = (await StartClusterAsync(Handover, count: 1))[0];
+        var holder = (await StartClusterAsync(OneShard, count: 1))[0];
         var host = await StartHostAsync(holder.Tracker, services =>
         {
             services.Configure<PresenceTrackerOptions>(options => options.Hocon += hocon);
@@ -138,7 +137,7 @@ public sealed class SubscriberListTests : VirtualHostsTest
 
     private async Task<Tracker> StartPeerAsync(Tracker seed)
     {
-        var peer = StartNode(options => options.Seeds.Add(seed.Self.Address), Handover).Tracker;
+        var peer = StartNode(options => options.Seeds.Add(seed.Self.Address), OneShard).Tracker;
         await SettleAsync(peer.Ready);
         return peer;
     }

@@ -86,7 +86,7 @@ public sealed class WithdrawnNodeTests : VirtualHostsTest
     [InlineData(true)]
     public async Task A_peer_takes_over_a_lease_that_it_renews_during_the_leave_grace(bool isInvisible)
     {
-        await StartAsync();
+        await StartAsync(services => services.Configure<PresenceTrackerOptions>(options => options.LeaseHandover = false));
         await Stopping.TrackAsync(Room, "cat", LongLease, leaveGrace: Seconds(5));
         await Stopping.SetInvisibleAsync(Room, "cat", LongLease, isInvisible);
         await WithdrawAsync();
@@ -269,10 +269,10 @@ public sealed class WithdrawnNodeTests : VirtualHostsTest
         static Task ReadAsync<T>(IAsyncEnumerable<T> items) => items.CountAsync().AsTask();
     }
 
-    private async Task StartAsync()
+    private async Task StartAsync(Action<IServiceCollection>? add = null)
     {
         _peer = (await StartClusterAsync(count: 1))[0].Tracker;
-        _host = await StartHostAsync(_peer);
+        _host = await StartHostAsync(_peer, add);
         await Stopping.TrackAsync(Room, "ann", Ann);
         await Stopping.TrackAsync(Room, "bot", LongLease);
         await Time.UntilAsync(() => _peer.Count(Room).Keys == 2);

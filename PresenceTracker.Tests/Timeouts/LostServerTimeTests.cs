@@ -6,11 +6,11 @@ namespace PresenceTracker.Tests.Timeouts;
 public sealed class LostServerTimeTests : VirtualNodesTest
 {
     [Fact]
-    public async Task After_a_graceful_shutdown_actors_and_leases_end_within_1_s_and_connections_after_3_s()
+    public async Task After_a_graceful_shutdown_actors_end_within_1_s_and_connections_after_3_s()
     {
         var leaving = Task.CompletedTask;
 
-        var (withoutGrace, withGrace) = await LoseNodeAsync((node, _) => leaving = node.Tracker.LeaveAsync());
+        var (withoutGrace, withGrace) = await LoseNodeAsync((node, _) => leaving = node.Tracker.LeaveAsync(), hasLease: false);
 
         Assert.InRange(withoutGrace, TimeSpan.Zero, Seconds(1));
         Assert.Equal(Seconds(3), withGrace);
@@ -38,14 +38,18 @@ public sealed class LostServerTimeTests : VirtualNodesTest
     }
 
     /// <returns>The times until no other node lists the node's actor and lease, and its connection.</returns>
-    private async Task<(TimeSpan WithoutGrace, TimeSpan WithGrace)> LoseNodeAsync(Action<PresenceNode, Tracker[]> lose)
+    private async Task<(TimeSpan WithoutGrace, TimeSpan WithGrace)> LoseNodeAsync(
+        Action<PresenceNode, Tracker[]> lose,
+        bool hasLease = true
+    )
     {
         var nodes = await StartClusterAsync();
         var (lost, others) = (nodes[0], nodes[1..].Select(node => node.Tracker).ToArray());
         await lost.Tracker.TrackAsync(Room, "actor", Owner.Actor(lost.System.ActorOf(BlackHoleActor.Props))).InTime();
-        await lost.Tracker.TrackAsync(Room, "lease", LongLease).InTime();
+        if (hasLease)
+            await lost.Tracker.TrackAsync(Room, "lease", LongLease).InTime();
         await lost.Tracker.TrackAsync(Room, "connection", Owner.Connection("c1")).InTime();
-        await Time.UntilAsync(() => others.All(other => other.List(Room).KeyCount == 3));
+        await Time.UntilAsync(() => others.All(other => other.List(Room).KeyCount == (hasLease ? 3 : 2)));
         await Time.AdvanceAsync(Seconds(3));
 
         lose(lost, others);

@@ -41,7 +41,7 @@ public sealed class SlowShutdownTests : VirtualHostsTest
     [InlineData("runs on")]
     [InlineData("ends")]
     [InlineData("is killed")]
-    public async Task Leases_end_after_1_s_and_connections_3_s_later_whatever_the_job_does(string job)
+    public async Task Presences_end_after_1_s_plus_their_leave_grace_whatever_the_job_does(string job)
     {
         await StartAsync();
         var room = DisposeAfterTest(await _peer.SubscribeAsync(Room));
@@ -171,7 +171,7 @@ public sealed class SlowShutdownTests : VirtualHostsTest
         (_peer, _third) = (nodes[0].Tracker, nodes[1].Tracker);
         _host = await StartHostAsync(_peer, isJobFirst: isJobFirst);
         await Stopping.TrackAsync(Room, "ann", Owner.Connection("ann"));
-        await Stopping.TrackAsync(Room, "bot", LongLease);
+        await Stopping.TrackAsync(Room, "bot", Owner.Connection("bot"), leaveGrace: TimeSpan.Zero);
         await Time.UntilAsync(() => _peer.Count(Room).Keys == 2);
     }
 }

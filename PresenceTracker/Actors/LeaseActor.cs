@@ -1,5 +1,4 @@
 using PresenceTracker.Diagnostics;
-using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Wire;
@@ -22,8 +21,6 @@ internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.
         if (message is LeaseEnvelope envelope)
         {
             CountReceived(envelope.From, envelope.Bytes);
-            if (envelope.Message is HandoverMessage.Offer { Leases.IsEmpty: false })
-                Runtime.WasOfferedLeases = true;
             message = new LeaseInput.MessageReceived(envelope.From, envelope.Message);
         }
 

@@ -111,13 +111,6 @@ internal sealed class NodeRuntime : INodeContext
 
     public LeaseOptions LeaseOptions { get; init; } = new();
 
-    /// <summary>Whether a stopping node has ever offered leases to this one.</summary>
-    public bool WasOfferedLeases
-    {
-        get => Volatile.Read(ref field);
-        set => Volatile.Write(ref field, value);
-    }
-
     /// <summary>The seed for the random numbers of the protocol's state machines.</summary>
     public ulong RandomSeed { get; init; }
 

@@ -32,6 +32,7 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
         {
             Clock = runtime.LeaseClock,
             NextRef = runtime.Refs.Next,
+            TakesLeasesOver = runtime.Settings.LeaseHandover,
         };
         return Props.Create(() => new ShardActor(runtime, identity.Shard, part));
     }

@@ -125,15 +125,15 @@ public sealed class PresenceTrackerOptions
     public TimeSpan? LeaveGrace { get; set; }
 
     /// <summary>
-    /// Whether a node that shuts down gracefully hands its leases over to another node, where they last until they expire. Default: false,
-    /// with which they end with the node.
+    /// Whether a node that shuts down gracefully hands its leases over to another node, where they last until they expire. With false,
+    /// they end with the node, and it receives no leases from other nodes either, which suits a short-lived job. Default: true.
     /// </summary>
-    /// <remarks>A lease that stands for this server then outlives it too, unless the application untracks it.</remarks>
+    /// <remarks>To list the server itself, use <see cref="Owners.Owner.UntilDisposed"/>, because a lease outlives it.</remarks>
     public bool LeaseHandover
     {
         get;
         set => field = Assign(LeaseHandoverKey, value);
-    }
+    } = true;
 
     /// <summary>How long a shutdown waits at most for the handover of leases. 1 second to 10 minutes. Default: 8 seconds.</summary>
     public TimeSpan? LeaseHandoverTimeout { get; set; }
@@ -321,8 +321,8 @@ public sealed class PresenceTrackerOptions
             yield return SettingValue.Of("discovery.file", nameof(DiscoveryFile), DiscoveryFile);
         if (DiscoveryMulticast)
             yield return SettingValue.Of(Multicast, nameof(DiscoveryMulticast), "on");
-        if (LeaseHandover)
-            yield return SettingValue.Of(LeaseHandoverKey, nameof(LeaseHandover), "on");
+        if (_assigned.Contains(LeaseHandoverKey))
+            yield return SettingValue.Of(LeaseHandoverKey, nameof(LeaseHandover), LeaseHandover ? "on" : "off");
         if (LeaseHandoverTimeout is { } timeout)
             yield return SettingValue.Of("lease-handover-timeout", nameof(LeaseHandoverTimeout), $"{timeout:c}");
         if (LeaveGrace is { } grace)

@@ -301,7 +301,7 @@ internal static partial class NodeLog
         1085,
         LogLevel.Warning,
         "Failed to hand over up to {Count} leases, because no staying node confirmed them in time. Those that no node has received end "
-            + "with this node. If other nodes are running, allow more time with presence.lease-handover-timeout."
+            + "with this node. To allow more time, raise presence.lease-handover-timeout."
     )]
     public static partial void LeaseHandoverFailed(this ILogger log, int count);
 

@@ -16,10 +16,10 @@ internal sealed class LeaseHandoverRequests(NodeRuntime runtime)
 
     private long _spentTicks;
 
-    /// <summary>Never fails. Without the option, the node passes on only the leases that other nodes have handed over to it.</summary>
+    /// <summary>Never fails.</summary>
     public async Task RunAsync()
     {
-        if (!runtime.Shards.IsCompletedSuccessfully)
+        if (!runtime.Settings.LeaseHandover || !runtime.Shards.IsCompletedSuccessfully)
             return;
 
         // The handovers at the withdrawal and at the leave share one timeout.
@@ -28,13 +28,12 @@ internal sealed class LeaseHandoverRequests(NodeRuntime runtime)
             Math.Max(runtime.Settings.LeaseHandoverTimeout.Ticks - Volatile.Read(ref _spentTicks), TimeLimitMin.Ticks)
         );
 
-        // The shards reject offers from now on, so the flag covers every lease that they have accepted.
         var shards = Enumerable.Range(0, runtime.Settings.ShardCount).Select(shard => AskAsync(shard, limit)).ToList();
-        if (!runtime.Settings.LeaseHandover && !runtime.WasOfferedLeases)
-            return;
 
+        // A test's fake clock may never fire the shards' timers. The offers need none.
+        var wait = runtime.HasFakeClock ? Margin : limit + Margin;
         Task ended = Task.WhenAny(Task.WhenAll(shards), runtime.Lifecycle.Terminated);
-        await ended.WaitAsync(limit + Margin, runtime.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ended.WaitAsync(wait, runtime.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Interlocked.Add(ref _spentTicks, runtime.SystemClock.GetElapsedTime(startedAt).Ticks);
 
         if (shards.Where(shard => shard.IsCompleted).Sum(shard => shard.Result) is > 0 and var remaining)
@@ -47,7 +46,6 @@ internal sealed class LeaseHandoverRequests(NodeRuntime runtime)
         var request = new LeaseHandoverRequested(() => runtime.Directory.Nodes, count => remaining.TrySetResult(count))
         {
             TimeLimit = limit,
-            IsOnlyInherited = !runtime.Settings.LeaseHandover,
         };
         runtime.TellUnlessTerminated(Part.Shard0 + shard, request);
         return remaining.Task;

@@ -135,14 +135,14 @@ public sealed class LeaseActorTests() : SeveralNodesTest(count: 2)
     }
 
     [Fact]
-    public async Task A_lease_is_tracked_again_after_its_holder_has_left()
+    public async Task A_lease_is_renewed_at_its_receiver_after_its_holder_has_left()
     {
         await A.TrackAsync(Room, "alice", Lease);
         await SeenByBAsync(1);
         await A.LeaveAsync().InTime();
-        await Expect.UntilAsync(() => B.Count(Room).Metas == 0, "the node to be gone");
+        await Expect.UntilAsync(() => B.Nodes.Count == 1, "the node to be gone");
 
-        Assert.Equal(TrackStatus.Tracked, (await B.TrackAsync(Room, "alice", Lease).InTime()).Status);
+        Assert.Equal(TrackStatus.AlreadyTracked, (await B.TrackAsync(Room, "alice", Lease).InTime()).Status);
     }
 
     private static List<TrackRequest> Requests(string prefix, int count, Meta meta) =>

@@ -7,11 +7,7 @@ public sealed class LeaseServingTests() : VirtualTimeTest("akka.loglevel = WARNI
 {
     private static readonly NodeId Peer = new("127.0.0.1:2", new Incarnation(1, 2));
     private static readonly Owner Lease = Owner.Lease(TimeSpan.FromSeconds(30), "http");
-    private static readonly LeaseCall.Renewal Renewal = new(
-        new PresenceId(Room, "alice", Lease.Id),
-        TimeSpan.FromSeconds(30),
-        Meta: null
-    );
+    private static readonly LeaseCall.Renewal Renewal = new(new PresenceId(Room, "alice", Lease.Id), TimeSpan.FromSeconds(30), Meta: null);
 
     [Fact]
     public async Task A_renewal_past_its_deadline_does_not_extend_the_lease()

@@ -116,7 +116,7 @@ public sealed class PresenceSettingsTests
             { nameof(PresenceSettings.MessageBytesMax), "1048576", "messages.size = 2 KB", "2000" },
             { nameof(PresenceSettings.MessageSubscriberQueueBytesMax), "4194304", "messages.subscriber-queue = 3 KiB", "3072" },
             { nameof(PresenceSettings.MessageSendQueueBytesMax), "67108864", "messages.send-queue = 8 MiB", "8388608" },
-            { nameof(PresenceSettings.LeaseHandover), "False", "lease-handover = on", "True" },
+            { nameof(PresenceSettings.LeaseHandover), "True", "lease-handover = off", "False" },
             { nameof(PresenceSettings.LeaseHandoverTimeout), "00:00:08", "lease-handover-timeout = 1 m", "00:01:00" },
             { nameof(PresenceSettings.OverloadProtection), "True", "overload-protection = off", "False" },
         };
