@@ -1,7 +1,9 @@
+using System.Runtime.CompilerServices;
 using System.Security.Claims;
 using Microsoft.AspNetCore.Components.Authorization;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Errors;
+using PresenceTracker.SignalR.Hubs.Tokens;
 using PresenceTracker.SignalR.Sessions;
 using PresenceTracker.SignalR.Sessions.Core;
 
@@ -23,6 +25,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
     private readonly AuthenticationStateProvider? _users;
     private readonly Lock _gate = new();
     private volatile PresenceCaller _caller = new(NewId(), UserId: null, User: null);
+    private volatile StrongBox<Credentials> _credentials = new();
     private ClientSession? _session;
     private int _startedReads;
     private int _appliedRead;
@@ -50,6 +53,8 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
 
     public PresenceCaller Caller => _caller;
 
+    public Credentials Credentials => _credentials.Value;
+
     /// <summary>When the page opened, or its provider last reported another user. The session compares it with recent sign-outs.</summary>
     public long? AuthenticatedAt { get; private set; }
 
@@ -61,6 +66,8 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
     public bool IsConnected { get; private set; }
 
     public bool IsDisposed { get; private set; }
+
+    private bool HasSignInEnded => Credentials.SignInId is { } id && _sessions.SignOuts?.HasEnded(id) == true;
 
     /// <summary>If the page was disposed, this returns a session that rejects every call.</summary>
     public ClientSession GetOrStartSession()
@@ -83,6 +90,21 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
 
     public void Revoke(Func<SubscriptionSpec, bool> matches, Refusal reason) =>
         _session?.Driver.Apply(core => core.Revoke(matches, reason));
+
+    /// <summary>Ties the page's access to the sign-in with which the browser has connected.</summary>
+    public void UseSignIn(Credentials connection)
+    {
+        // An anonymous reconnect keeps the earlier sign-in, because a provider may still report its user.
+        var signIn = connection with { HasApiKey = false, IsBackend = false };
+        if (signIn == default || signIn == Credentials)
+            return;
+
+        lock (_gate)
+        {
+            _credentials = new(signIn);
+            _session?.Identify();
+        }
+    }
 
     public async Task OnConnectedAsync()
     {
@@ -155,6 +177,10 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
                 AuthenticatedAt = _sessions.SignOuts?.Timestamp;
             if (before is not null && before != _caller.UserId)
                 Revoke(spec => spec.Key == before, SignedOut);
+            if (changed is not null && HubCredentials.Find(_caller.User) is { } refreshed)
+                UseSignIn(refreshed);
+            else if (changed is not null && hasChanged && userId is not null && HasSignInEnded)
+                _credentials = new(); // The provider has signed a user in by other means than the connection's cookie.
             if (changed is not null || before != _caller.UserId)
                 _session?.Identify();
         }

@@ -1,6 +1,9 @@
 using Microsoft.AspNetCore.Components.Server.Circuits;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http.Connections;
 using PresenceTracker.Blazor.Client;
 using PresenceTracker.SignalR.Hubs.Clients;
+using PresenceTracker.SignalR.Hubs.Tokens;
 
 namespace PresenceTracker.Blazor;
 
@@ -14,6 +17,10 @@ internal sealed class PresenceCircuitHandler(CircuitPresence presence, CircuitEv
     {
         // Link the circuit's SignalR connection to its session, so that a stopping node can look up the connection's presences.
         ClientActivity.Current?.Live?.Session = () => presence.Client.Session;
+        if (ClientActivity.Current?.Connection is { } connection)
+            presence.Client.UseSignIn(
+                HubCredentials.Of(connection.GetHttpContext(), connection.Features.Get<IConnectionUserFeature>()?.User, new())
+            );
         presence.Background.Observe(nameof(PresenceCircuitHandler), presence.ConnectedAsync());
         events.OnConnected();
         return Task.CompletedTask;

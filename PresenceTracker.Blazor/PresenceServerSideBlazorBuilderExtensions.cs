@@ -8,6 +8,7 @@ using PresenceTracker.Blazor;
 using PresenceTracker.Blazor.Client;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
+using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs.Admission;
 using PresenceTracker.SignalR.Sessions;
@@ -33,6 +34,7 @@ public static class PresenceServerSideBlazorBuilderExtensions
 
         SessionRegistry.AddTo(builder.Services);
         HubAdmission.AddTo(builder.Services);
+        ConnectionAuthentication.AddTo(builder.Services);
         ScriptCaching.AddTo(builder.Services);
         builder.Services.TryAddSingleton(services => new CircuitPolicy(services.GetRequiredService<AccessPolicy>().WithTrustedTopics()));
         builder.Services.TryAddScoped<CircuitEvents>();

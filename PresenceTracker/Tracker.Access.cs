@@ -33,10 +33,6 @@ public sealed partial class Tracker
         return _reauthorizations.SendAsync(userId).WaitAsync(cancellationToken);
     }
 
-    /// <summary>Notifies the client endpoints of every node that a sign-in has ended.</summary>
-    internal Task SignOutAsync(string userId, string signInId)
-    {
-        Settings.CheckKey(userId);
-        return _reauthorizations.SendAsync(userId, signInId);
-    }
+    /// <summary>Notifies the client endpoints of every node that a sign-in has ended, or when it will.</summary>
+    internal Task SignOutAsync(string name, string signInId) => _reauthorizations.SendAsync(name, signInId);
 }

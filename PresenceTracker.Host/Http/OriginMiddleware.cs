@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
-using Microsoft.AspNetCore.Http.Features;
 using PresenceTracker.Configuration;
 using PresenceTracker.Host.Http;
 using PresenceTracker.Host.Settings;
+using PresenceTracker.SignalR.Cookies;
 
 namespace PresenceTracker.Host;
 
@@ -28,13 +28,10 @@ internal sealed partial class OriginMiddleware(RequestDelegate next, HostSetting
         return AppOrigin().Match(text) is { Success: true } match ? match.Groups["origin"].Value : null;
     }
 
-    public Task InvokeAsync(HttpContext context)
-    {
-        var origin = context.Request.Headers.Origin.ToString();
-        return origin.Length == 0 || !IsGuarded(context.Request) || IsSameOrigin(origin, context.Request) || settings.AllowsOrigin(origin)
-            ? next(context)
-            : RejectAsync(context, origin);
-    }
+    public Task InvokeAsync(HttpContext context) =>
+        IsGuarded(context.Request) && RequestOrigin.ForeignOf(context.Request) is { } origin && !settings.AllowsOrigin(origin)
+            ? RejectAsync(context, origin)
+            : next(context);
 
     private Task RejectAsync(HttpContext context, string origin)
     {
@@ -53,28 +50,6 @@ internal sealed partial class OriginMiddleware(RequestDelegate next, HostSetting
         || request.Path.StartsWithSegments("/socket", StringComparison.OrdinalIgnoreCase)
         || request.Path.StartsWithSegments("/realtime", StringComparison.OrdinalIgnoreCase)
         || !(HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method) || HttpMethods.IsOptions(request.Method));
-
-    private static bool IsSameOrigin(string origin, HttpRequest request) =>
-        IsOriginOf(origin, PublicSchemeOf(request), request.Host) || (IsPlainLoopback(request) && IsOriginOf(origin, "http", request.Host));
-
-    // A tunnel that terminates TLS, such as that of GitHub Codespaces, rewrites the host and the origin to the local address.
-    // The scheme does not show whether the connection has TLS, because the forwarded headers middleware replaces it.
-    private static bool IsPlainLoopback(HttpRequest request) =>
-        LoopbackHosts.IsLocal(request.Host.Host) && request.HttpContext.Features.Get<ITlsConnectionFeature>() is null;
-
-    private static bool IsOriginOf(string origin, string scheme, HostString host) =>
-        Uri.TryCreate(origin, UriKind.Absolute, out var site)
-        && Uri.TryCreate($"{scheme}://{host}", UriKind.Absolute, out var own)
-        && site.GetLeftPart(UriPartial.Authority).Equals(own.GetLeftPart(UriPartial.Authority), StringComparison.OrdinalIgnoreCase);
-
-    // The header needs no trusted proxy, because another origin's page cannot add it without a preflight. Its first value is the browser's.
-    // Traefik sends wss for a WebSocket, which ASP.NET Core's forwarded headers middleware moves into the scheme.
-    private static string PublicSchemeOf(HttpRequest request) =>
-        IsSecure(request.Scheme) || IsSecure(request.Headers.GetCommaSeparatedValues("X-Forwarded-Proto").FirstOrDefault())
-            ? "https"
-            : "http";
-
-    private static bool IsSecure(string? scheme) => scheme?.ToUpperInvariant() is "HTTPS" or "WSS";
 
     // Web views have their own schemes, and hosts that Uri rejects, such as app://-. A page loaded from a file sends file:// or null.
     [GeneratedRegex(@"^(?<origin>null|file://|(?!https?:|wss?:)[a-z][a-z0-9+.-]*://[\w.-]+(:\d+)?)/?$", RegexOptions.IgnoreCase)]

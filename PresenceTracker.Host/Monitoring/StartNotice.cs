@@ -27,8 +27,6 @@ internal sealed partial class StartNotice(
         await started.Task.WaitAsync(stoppingToken);
         if (settings is { Tokens: not null, ApiKey: null })
             LogNoApiKey();
-        if (settings.Tokens is { Issuers: null, KeySources.Count: > 0 })
-            LogIssuerNotChecked();
         if (settings.Tokens is { AllowsHttp: true })
             LogHttpKeysAllowed();
         foreach (var ignored in settings.Telemetry.IgnoredVariables)
@@ -77,13 +75,6 @@ internal sealed partial class StartNotice(
 
     [LoggerMessage(4203, LogLevel.Warning, "No --api-key is set, so leases, moderation, the admin page and metrics cannot be used")]
     private partial void LogNoApiKey();
-
-    [LoggerMessage(
-        4204,
-        LogLevel.Warning,
-        "--jwt-keys-url is set without --jwt-issuer. If the provider's tenants share keys, tokens of every tenant are accepted"
-    )]
-    private partial void LogIssuerNotChecked();
 
     [LoggerMessage(4205, LogLevel.Warning, "--jwt-allow-http is set. Anyone who can alter the traffic to the issuer can forge user tokens")]
     private partial void LogHttpKeysAllowed();

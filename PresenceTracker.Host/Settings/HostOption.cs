@@ -83,8 +83,8 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
         [JwtIssuer] =
             "Accepted issuers of user tokens. Without `--jwt-secret` or `--jwt-keys-url`, OpenID Connect supplies the signing keys",
         [JwtKeysUrl] =
-            "JWKS document with the public keys for validating user tokens. Must be HTTPS or loopback, unless `--jwt-allow-http` is set",
-        [JwtAudience] = "Accepted audiences of user tokens. Required with `--jwt-issuer` or `--jwt-keys-url`",
+            "JWKS document with the keys of `--jwt-issuer`, which it requires. Must be HTTPS or loopback, unless `--jwt-allow-http` is set",
+        [JwtAudience] = "Accepted audiences of user tokens. Required with `--jwt-issuer`",
         [JwtAudienceClaim] = "Claim that is compared with `--jwt-audience`, such as `client_id` or `azp`",
         [JwtUserClaim] = "Claim that holds the user's ID",
         [JwtNameClaim] = "Claim to publish as the user's display name, such as `name`",

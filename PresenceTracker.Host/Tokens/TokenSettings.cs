@@ -30,7 +30,7 @@ internal sealed class TokenSettings
     /// <summary>The HMAC secrets. <see cref="SecretFiles"/> can change them.</summary>
     public required IReadOnlyList<string> Secrets { get; set; }
 
-    /// <summary>Null if the issuer is not checked.</summary>
+    /// <summary>Null if the issuer is not checked, which is only allowed with a shared secret.</summary>
     public ClaimValues? Issuers { get; private init; }
 
     /// <summary>Null if the audience is not checked, which is only allowed with a shared secret.</summary>
@@ -82,11 +82,15 @@ internal sealed class TokenSettings
 
         var hasProvider = IsSet(HostOption.JwtKeysUrl) || IsSet(HostOption.JwtIssuer);
         if (settings.Secrets.Count == 0 && !hasProvider)
-            errors.Add("user tokens need a key: set --jwt-secret, --jwt-keys-url or --jwt-issuer");
+            errors.Add("user tokens need a key: set --jwt-secret or --jwt-issuer");
         if (FindFormatError(settings.Secrets, apiKeys) is { } expected)
             errors.Add($"{HostOption.JwtSecret.Spellings}: expected {expected}");
         if (hasProvider && !IsSet(HostOption.JwtAudience))
             errors.Add("--jwt-issuer and --jwt-keys-url require --jwt-audience, so that tokens for other applications are rejected");
+        if (IsSet(HostOption.JwtKeysUrl) && !IsSet(HostOption.JwtIssuer))
+            errors.Add(
+                "--jwt-keys-url requires --jwt-issuer with the iss claim of your tokens, because a provider's tenants can share keys"
+            );
         if (IsSet(HostOption.JwtAudienceClaim) && !IsSet(HostOption.JwtAudience))
             errors.Add("--jwt-audience-claim requires --jwt-audience");
         if (settings.AudienceClaim == "iss")

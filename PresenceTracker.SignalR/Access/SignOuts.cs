@@ -11,9 +11,14 @@ namespace PresenceTracker.SignalR.Access;
 /// Remembers recent sign-outs from any node, to reject their credentials. A browser keeps its cookie until the response to the sign-out
 /// arrives, and its tabs would reconnect with it. Thread-safe.
 /// </summary>
+/// <remarks>
+/// A sign-in is a name, under which its sessions are registered, and an ID. For a token, these are the user ID and the <c>sid</c> claim.
+/// A <see cref="CookieSignIn"/> is named by its own ID, because a sign-out cannot always compute the user ID.
+/// </remarks>
 internal sealed class SignOuts
 {
     private const string SignInClaim = "sid";
+    private const string OfCookie = "cookie";
     private const int CountMax = 100_000;
 
     private static readonly TimeSpan RejectedFor = TimeSpan.FromMinutes(1);
@@ -26,20 +31,31 @@ internal sealed class SignOuts
 
     private static readonly Refusal SignedOut = new(PresenceErrorCode.Unauthenticated, "The user has signed out.");
 
+    // How long a sign-out request waits for silent nodes.
+    private static readonly TimeSpan NotifyWithin = TimeSpan.FromSeconds(1);
+
+    private readonly Tracker _tracker;
     private readonly TimeProvider _time;
-    private readonly Dictionary<(string UserId, string SignInId), long> _endedAt = [];
-    private readonly Queue<((string UserId, string SignInId) SignIn, long At)> _oldestFirst = [];
+    private readonly Dictionary<(string Name, string Id), long> _endedAt = [];
+    private readonly Queue<((string Name, string Id) SignIn, long At)> _oldestFirst = [];
 
     public SignOuts(Tracker tracker, TimeProvider? time = null)
     {
-        _time = time ?? tracker.SystemClock;
+        (_tracker, _time) = (tracker, time ?? tracker.SystemClock);
+        Extensions = new SignInExtensions(tracker, _time);
         tracker.Events.SignedOut += Add;
     }
 
-    /// <summary>Raised with the user ID, once <see cref="RefusalOf(string, ClaimsPrincipal, long?)"/> rejects the sign-in.</summary>
+    /// <summary>Raised with the name of a sign-in, once it is rejected.</summary>
     public event Action<string>? Added;
 
     public long Timestamp => _time.GetTimestamp();
+
+    public SignInExtensions Extensions { get; }
+
+    /// <returns>Null in an application without a node.</returns>
+    public static SignOuts? Find(IServiceProvider services) =>
+        services.GetService<Tracker>() is null ? null : services.GetService<SignOuts>();
 
     /// <returns>A hash, because the claim can be long or secret. Empty if the user has no such claim.</returns>
     public static string SignInIdOf(ClaimsPrincipal user) =>
@@ -51,13 +67,35 @@ internal sealed class SignOuts
     public static Refusal? RefusalOf(HttpContext context)
     {
         var userId = context.RequestServices.GetRequiredService<IOptions<PresenceHubOptions>>().Value.UserIdOf(context.User);
-        return context.RequestServices.GetService<SignOuts>()?.RefusalOf(userId, context.User);
+        return context.RequestServices.GetService<SignOuts>()?.RefusalOf(CookieSignIn.Of(context)?.Id, userId, context.User);
     }
 
+    /// <summary>A cookie's ID is never used again, so it is rejected for as long as it is remembered.</summary>
+    public bool HasEnded(string cookieSignInId)
+    {
+        lock (_endedAt)
+            return _endedAt.ContainsKey((cookieSignInId, OfCookie));
+    }
+
+    /// <summary>Ends a cookie's sign-in on every node. Never fails, because the application's sign-out must not.</summary>
+    public async Task EndAsync(string cookieSignInId)
+    {
+        if (HasEnded(cookieSignInId))
+            return;
+
+        Add(cookieSignInId, OfCookie);
+        var notifying = _tracker.SignOutAsync(cookieSignInId, OfCookie);
+        _tracker.Background.Observe(nameof(SignOuts), notifying);
+        await notifying.WaitAsync(NotifyWithin, _tracker.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <param name="cookieSignInId">Null if the user does not come from a cookie.</param>
     /// <param name="authenticatedAt">The <see cref="Timestamp"/> at which the principal was authenticated; null for now.</param>
     /// <returns>Null unless the user has signed out.</returns>
-    public Refusal? RefusalOf(string? userId, ClaimsPrincipal? user, long? authenticatedAt = null)
+    public Refusal? RefusalOf(string? cookieSignInId, string? userId, ClaimsPrincipal? user, long? authenticatedAt = null)
     {
+        if (cookieSignInId is not null)
+            return HasEnded(cookieSignInId) ? SignedOut : null;
         if (userId is null || user is null)
             return null;
 
@@ -70,8 +108,11 @@ internal sealed class SignOuts
         }
     }
 
-    private void Add(string userId, string signInId)
+    private void Add(string name, string signInId)
     {
+        if (Extensions.TryAdd(name, signInId))
+            return;
+
         lock (_endedAt)
         {
             while (
@@ -83,10 +124,10 @@ internal sealed class SignOuts
                     _endedAt.Remove(oldest.SignIn);
             }
 
-            var now = _endedAt[(userId, signInId)] = _time.GetTimestamp();
-            _oldestFirst.Enqueue(((userId, signInId), now));
+            var now = _endedAt[(name, signInId)] = _time.GetTimestamp();
+            _oldestFirst.Enqueue(((name, signInId), now));
         }
 
-        Added?.Invoke(userId);
+        Added?.Invoke(name);
     }
 }

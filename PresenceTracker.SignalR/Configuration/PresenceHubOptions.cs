@@ -13,8 +13,8 @@ public sealed class PresenceHubOptions
     private Func<ClaimsPrincipal, string?>? _userIdSelector;
 
     /// <summary>
-    /// Whether connections of <c>MapPresenceHub</c> and <c>MapPresenceSocket</c>, and event streams, close when their authentication
-    /// expires. Default: true. For a hub that you map with <c>MapHub</c>, set SignalR's option of the same name.
+    /// Whether access ends when a connection's token or cookie expires. Connections of a <see cref="PresenceHub"/>, sockets and event
+    /// streams then close. Connections of your own hubs and Blazor pages lose their presences and subscriptions. Default: true.
     /// </summary>
     public bool CloseOnAuthenticationExpiration { get; set; } = true;
 

@@ -11,7 +11,7 @@ namespace PresenceTracker.SignalR.Cookies;
 
 /// <summary>
 /// Decorates the application's authentication. Clients connect, poll and retry without their user, so those requests must neither extend a
-/// sign-in nor start one. A first connection and a send do extend it. All other requests pass through unchanged.
+/// sign-in nor start one. A first connection and a send do extend it. Sign-ins and sign-outs pass through a <see cref="SignInCookie"/>.
 /// </summary>
 internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAuthenticationSchemeProvider schemes, RecentActivity recent)
     : IAuthenticationService
@@ -19,11 +19,10 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
     /// <summary>Can be called repeatedly, and before or after <c>AddAuthentication</c>.</summary>
     public static void AddTo(IServiceCollection services)
     {
+        CookieOrigins.AddTo(services);
         var registered = services.LastOrDefault(IsAuthentication);
         if (registered?.ImplementationFactory?.Target is Factory || services.Any(service => service.ServiceType == typeof(Disabled)))
             return;
-
-        services.TryAddSingleton<RecentActivity>();
 
         // A later AddAuthentication keeps our registration, which must therefore create the default service.
         var original = registered ?? new ServiceCollection().AddAuthenticationCore().Last(IsAuthentication);
@@ -57,16 +56,29 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
         var result = await inner.AuthenticateAsync(context, scheme).ConfigureAwait(false);
         if (
             result.None
-            || context.Response.HasStarted
-            || await CookieHandlerAsync(context, scheme).ConfigureAwait(false) is not { } handler
+            || await CookieHandlerAsync(context, scheme, schemes.GetDefaultAuthenticateSchemeAsync).ConfigureAwait(false) is not { } handler
         )
+            return result;
+
+        // The handler may have forwarded to another scheme.
+        var signIn =
+            result.Ticket is { } ticket && ticket.AuthenticationScheme == handler.Scheme.Name
+                ? new SignInCookie(context, handler.Options).Read(ticket)
+                : null;
+        if (signIn is not null)
+        {
+            context.Features.Set(signIn);
+            recent.NoteOrigin(signIn.Id, context.Request);
+        }
+
+        if (context.Response.HasStarted)
             return result;
 
         socket?.AddScheme(handler.Options);
         if (!CookieRenewal.IsPending(handler) || !RequestActivity.TryAddRenewal(context, handler))
             return result;
 
-        var renewal = new CookieRenewal(handler, context, recent);
+        var renewal = new CookieRenewal(handler, context, recent, signIn);
         if (MayBeConnection(context))
             await renewal.ReadOriginalAsync().ConfigureAwait(false);
 
@@ -86,14 +98,43 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
 
     public async Task SignInAsync(HttpContext context, string? scheme, ClaimsPrincipal principal, AuthenticationProperties? properties)
     {
-        await inner.SignInAsync(context, scheme, principal, properties).ConfigureAwait(false);
-        await NoteReplacedAsync(context, scheme).ConfigureAwait(false);
+        if (await CookieHandlerAsync(context, scheme, schemes.GetDefaultSignInSchemeAsync).ConfigureAwait(false) is not { } handler)
+        {
+            await inner.SignInAsync(context, scheme, principal, properties).ConfigureAwait(false);
+            return;
+        }
+
+        properties ??= new();
+        await new SignInCookie(context, handler.Options)
+            .SignInAsync(principal, properties, () => inner.SignInAsync(context, scheme, principal, properties))
+            .ConfigureAwait(false);
+        recent.NoteReplaced(CookieId.OfRequest(context, handler.Options));
     }
 
     public async Task SignOutAsync(HttpContext context, string? scheme, AuthenticationProperties? properties)
     {
-        await inner.SignOutAsync(context, scheme, properties).ConfigureAwait(false);
-        await NoteReplacedAsync(context, scheme).ConfigureAwait(false);
+        if (await CookieHandlerAsync(context, scheme, schemes.GetDefaultSignOutSchemeAsync).ConfigureAwait(false) is not { } handler)
+        {
+            await inner.SignOutAsync(context, scheme, properties).ConfigureAwait(false);
+            return;
+        }
+
+        await new SignInCookie(context, handler.Options)
+            .SignOutAsync(() => inner.SignOutAsync(context, scheme, properties))
+            .ConfigureAwait(false);
+        recent.NoteReplaced(CookieId.OfRequest(context, handler.Options));
+    }
+
+    private static async ValueTask<CookieAuthenticationHandler?> CookieHandlerAsync(
+        HttpContext context,
+        string? scheme,
+        Func<Task<AuthenticationScheme?>> getDefault
+    )
+    {
+        scheme ??= (await getDefault().ConfigureAwait(false))?.Name;
+        return scheme is not null && context.RequestServices?.GetService<IAuthenticationHandlerProvider>() is { } handlers
+            ? await handlers.GetHandlerAsync(context, scheme).ConfigureAwait(false) as CookieAuthenticationHandler
+            : null;
     }
 
     // Routing may not have run yet.
@@ -156,20 +197,6 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
             Reject(context, StatusCodes.Status401Unauthorized);
 
         Task ChallengeSchemeAsync() => inner.ChallengeAsync(context, scheme, properties);
-    }
-
-    private async Task NoteReplacedAsync(HttpContext context, string? scheme)
-    {
-        if (!context.Response.HasStarted && await CookieHandlerAsync(context, scheme).ConfigureAwait(false) is { } handler)
-            recent.NoteReplaced(CookieId.OfRequest(context, handler.Options));
-    }
-
-    private async ValueTask<CookieAuthenticationHandler?> CookieHandlerAsync(HttpContext context, string? scheme)
-    {
-        scheme ??= (await schemes.GetDefaultAuthenticateSchemeAsync().ConfigureAwait(false))?.Name;
-        return scheme is not null && context.RequestServices?.GetService<IAuthenticationHandlerProvider>() is { } handlers
-            ? await handlers.GetHandlerAsync(context, scheme).ConfigureAwait(false) as CookieAuthenticationHandler
-            : null;
     }
 
     private sealed class Disabled;

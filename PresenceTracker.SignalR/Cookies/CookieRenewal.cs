@@ -8,7 +8,7 @@ namespace PresenceTracker.SignalR.Cookies;
 /// The renewal that a cookie handler has planned for its response. This is the package's only use of that handler's private fields. Its
 /// events cannot decide instead: they belong to the application, and in the Identity template they run before the endpoint is known.
 /// </summary>
-internal sealed class CookieRenewal(CookieAuthenticationHandler handler, HttpContext context, RecentActivity recent)
+internal sealed class CookieRenewal(CookieAuthenticationHandler handler, HttpContext context, RecentActivity recent, CookieSignIn? signIn)
 {
     private static readonly FieldInfo? ShouldRefresh = Find<bool>("_shouldRefresh");
     private static readonly FieldInfo? Ticket = Find<AuthenticationTicket>("_refreshTicket");
@@ -35,10 +35,21 @@ internal sealed class CookieRenewal(CookieAuthenticationHandler handler, HttpCon
     /// <summary>Call it just before the handler renews its cookie.</summary>
     public async Task DecideAsync(bool isAutomatic)
     {
-        if (isAutomatic && !await TryLimitAsync().ConfigureAwait(false))
+        // A request that was in flight during a sign-out would sign the user in again.
+        var signOuts = SignOuts.Find(context.RequestServices);
+        if ((signIn is not null && signOuts?.HasEnded(signIn.Id) == true) || (isAutomatic && !await TryLimitAsync().ConfigureAwait(false)))
+        {
             ShouldRefresh!.SetValue(handler, false);
-        else
-            recent.NoteReplaced(_cookie);
+            return;
+        }
+
+        recent.NoteReplaced(_cookie);
+        if (signIn is null || Ticket!.GetValue(handler) is not AuthenticationTicket next)
+            return;
+
+        SignInCookie.Write(signIn, next.Properties);
+        if (ExpiresUtc!.GetValue(handler) is DateTimeOffset expiresAt && expiresAt > signIn.ExpiresAt)
+            signOuts?.Extensions.Announce(signIn.Id, expiresAt);
     }
 
     private static FieldInfo? Find<T>(string name) =>
@@ -73,14 +84,11 @@ internal sealed class CookieRenewal(CookieAuthenticationHandler handler, HttpCon
         return isChanged || isExtended;
     }
 
-    /// <returns>Null if the ticket has been removed, the user has signed out, or the browser has received another cookie.</returns>
+    /// <returns>Null if the ticket has been removed, or the browser has received another cookie.</returns>
     private Task<TicketState?> ReadLatestAsync() =>
         handler.Options.SessionStore is not null
             ? ReadSavedAsync()
-            : Task.FromResult((MayHaveWaited && recent.IsReplaced(_cookie)) || HasSignedOut() ? null : _original);
-
-    // Without a sign-in ID, the request may be from another device of the user, which must still save its rotated token.
-    private bool HasSignedOut() => SignOuts.SignInIdOf(context.User) != "" && SignOuts.RefusalOf(context) is not null;
+            : Task.FromResult(MayHaveWaited && recent.IsReplaced(_cookie) ? null : _original);
 
     // Read again, because the application's events change the handler's copy in place.
     private async Task<TicketState?> ReadSavedAsync()

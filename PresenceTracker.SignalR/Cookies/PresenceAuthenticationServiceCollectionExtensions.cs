@@ -7,7 +7,8 @@ public static class PresenceAuthenticationServiceCollectionExtensions
 {
     /// <summary>
     /// Stops presence from registering or wrapping <c>IAuthenticationService</c>. Clients are still authenticated, but their reconnects and
-    /// polls then renew a sliding cookie, and can be redirected to the sign-in page.
+    /// polls then renew a sliding cookie, and can be redirected to the sign-in page. A sign-out ends connections only if you call
+    /// <c>SignOutOfPresenceAsync</c>.
     /// </summary>
     /// <remarks>Call it before or after <c>AddPresence</c>, but before you register that service with a <c>TryAdd</c> method.</remarks>
     public static IServiceCollection DisablePresenceAuthenticationWrapper(this IServiceCollection services)

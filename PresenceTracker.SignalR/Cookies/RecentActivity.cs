@@ -1,11 +1,26 @@
 namespace PresenceTracker.SignalR.Cookies;
 
-/// <summary>What a cookie renewal needs to know about earlier requests to this node. Forgets the oldest entries. Thread-safe.</summary>
+/// <summary>What this node knows about earlier requests with cookies. Forgets the oldest entries. Thread-safe.</summary>
 internal sealed class RecentActivity
 {
-    private readonly Table<CookieId, DateTimeOffset?> _sends = new();
-    private readonly Table<CookieId, bool> _replaced = new();
-    private readonly Table<int, int?> _updates = new();
+    private const int Capacity = 8_000;
+
+    private readonly RecentEntries<CookieId, DateTimeOffset?> _sends = new(Capacity);
+    private readonly RecentEntries<CookieId, bool> _replaced = new(Capacity);
+    private readonly RecentEntries<int, int?> _updates = new(Capacity);
+    private readonly RecentEntries<string, string> _origins = new(Capacity);
+
+    /// <summary>
+    /// Remembers the application's public origin, if a proxy hides it and the browser confirms it. That holds only for the sign-in or user
+    /// that made the request, because any client other than a browser can forge the confirmation.
+    /// </summary>
+    public void NoteOrigin(string caller, HttpRequest request)
+    {
+        if (RequestOrigin.HiddenByProxy(request) is { } origin)
+            _origins.Set(caller, origin);
+    }
+
+    public string? OriginOf(string caller) => _origins.Get(caller);
 
     public void NoteSend(CookieId cookie, DateTimeOffset time) => _sends.Set(cookie, time);
 
@@ -25,31 +40,5 @@ internal sealed class RecentActivity
         var (previous, current) = (_updates.Get(presence), content.ToHashCode());
         _updates.Set(presence, current);
         return previous != current;
-    }
-
-    private sealed class Table<TKey, TValue>
-        where TKey : notnull
-    {
-        private const int GenerationSize = 8_000;
-
-        private readonly Lock _gate = new();
-        private Dictionary<TKey, TValue> _newer = [];
-        private Dictionary<TKey, TValue> _older = [];
-
-        public TValue? Get(TKey key)
-        {
-            lock (_gate)
-                return _newer.TryGetValue(key, out var value) ? value : _older.GetValueOrDefault(key);
-        }
-
-        public void Set(TKey key, TValue value)
-        {
-            lock (_gate)
-            {
-                if (_newer.Count == GenerationSize)
-                    (_older, _newer) = (_newer, []);
-                _newer[key] = value;
-            }
-        }
     }
 }

@@ -208,7 +208,8 @@ internal sealed class ApiRequest(HttpContext context)
         bool outlivesCaller = false
     )
     {
-        using var session = new StreamClient(this, Caller, credentials: default) { Aborted = outlivesCaller ? default : Aborted }.Session;
+        var credentials = new Credentials { SignInId = CookieSignIn.Of(context)?.Id };
+        using var session = new StreamClient(this, Caller, credentials) { Aborted = outlivesCaller ? default : Aborted }.Session;
         session.Identify();
         var request = new RequestCall(Topic: null, async (_, token) => await check(session.Requester, token).ConfigureAwait(false), reads);
         var result = (T)(await session.CallAsync(new(SlotKind.Requests), request).ConfigureAwait(false))!;

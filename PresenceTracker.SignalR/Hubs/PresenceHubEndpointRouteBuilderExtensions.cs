@@ -7,8 +7,6 @@ using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Hubs.Admission;
 using PresenceTracker.SignalR.Hubs.Calls;
-using PresenceTracker.SignalR.Hubs.Tokens;
-using PresenceTracker.SignalR.Sessions.Inspection;
 using PresenceTracker.SignalR.Socket;
 
 namespace Microsoft.AspNetCore.Builder;
@@ -16,13 +14,9 @@ namespace Microsoft.AspNetCore.Builder;
 /// <summary>Maps the presence hub.</summary>
 public static class PresenceHubEndpointRouteBuilderExtensions
 {
-    private static readonly EndpointGuard CredentialsGuard = new(CheckCredentialsAsync);
     private static readonly EndpointGuard ApiKeyGuard = new(CheckApiKeyAsync);
 
     /// <summary>Maps <see cref="PresenceHub"/>. Use <c>MapHub</c> for a hub that derives from it.</summary>
-    /// <remarks>
-    /// Connections close when their authentication expires: see <see cref="PresenceHubOptions.CloseOnAuthenticationExpiration"/>.
-    /// </remarks>
     public static HubEndpointConventionBuilder MapPresenceHub(this IEndpointRouteBuilder endpoints, string pattern = "/hubs/presence") =>
         MapPresenceHub(endpoints, pattern, _ => { });
 
@@ -58,7 +52,6 @@ public static class PresenceHubEndpointRouteBuilderExtensions
         hub.Add(endpoint =>
             endpoint.RequestDelegate = PresenceWebSocketFeature.Wrap(endpoint.RequestDelegate!, endpoints.ServiceProvider, liftLimitAfter)
         );
-        hub.Add(CredentialsGuard.AddTo);
         return DirectUpgrade.EnableFor(hub);
     }
 
@@ -72,18 +65,6 @@ public static class PresenceHubEndpointRouteBuilderExtensions
     {
         hub.Add(ApiKeyGuard.AddTo);
         return hub;
-    }
-
-    private static Task CheckCredentialsAsync(HttpContext context, RequestDelegate next)
-    {
-        // A request with an id belongs to a connection. Its session closes it, and a poll must still be able to fetch the reason.
-        if (!context.Request.Query.ContainsKey("id") && SignOuts.RefusalOf(context) is { } signedOut)
-            return RejectionLog.RejectAsync(context, signedOut);
-        if (!HubCredentials.TryStore(context))
-            return RejectionLog.RejectAsync(context, Credentials.Expired);
-
-        // Our clients check their credentials with HEAD after a failed WebSocket. That must not take a place in the admission queue.
-        return HttpMethods.IsHead(context.Request.Method) ? TypedResults.NoContent().ExecuteAsync(context) : next(context);
     }
 
     private static Task CheckApiKeyAsync(HttpContext context, RequestDelegate next)

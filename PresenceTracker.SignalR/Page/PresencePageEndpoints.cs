@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using PresenceTracker;
+using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Page;
 
@@ -35,7 +36,7 @@ public static class PresencePageEndpoints
             .AddEndpointFilter(ApiFilters.ReportProblemsAsync)
             .AddEndpointFilter(ApiFilters.RejectExpiredToken)
             .AddEndpointFilter(access);
-        UnknownInputFilter.AddTo(data);
+        UnknownInputFilter.AddTo(CookieOrigins.Guard(data));
         data.MapGet("topics", TopicListEndpoint.GetAsync).AddEndpointFilter(ApiFilters.RequireReady).WithName($"{pattern} ListTopics");
         data.MapGet("nodes", NodeEndpoints.GetAsync).WithName($"{pattern} ListNodes");
         var operators = PresenceApiEndpoints.MapOperatorRoutes(data, namePrefix: $"{pattern} ");

@@ -9,6 +9,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     private readonly SessionExpiry _expiry;
     private RejectedKeyFinder? _rejectedKeys;
     private SessionLogins? _logins;
+    private volatile Refusal? _signInEnd;
     private long _viewBytes;
     private long _shedBeforeYield;
 
@@ -63,6 +64,9 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
 
     public Refusal? CloseReason => Driver.Core.CloseReason;
 
+    /// <summary>Why a connection that outlives its sign-in has lost its subscriptions, and gets no more; null until then.</summary>
+    public Refusal? SignInEnd => _signInEnd;
+
     /// <summary>Whether the connection is broken. It may resume on another socket.</summary>
     public bool HasLostSocket => Driver.Core.HasLostSocket;
 
@@ -95,6 +99,8 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
 
         // A Blazor page follows the browser's sign-in, so its next user has the same rights as after a reload.
         Driver.Apply(core => core.Identify(userId, replacesUser: Kind == ClientKind.Blazor));
+        if (Client.Credentials.SignInId is { } signInId)
+            Driver.Apply(core => (core.CloseReason is null ? core : null)?.Register(signInId));
         _expiry.Schedule();
         Registry.CloseIfSignedOut(this);
     }
@@ -137,6 +143,23 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     }
 
     public void Close(Refusal reason) => Driver.Apply(core => core.Close(reason));
+
+    /// <summary>Closes the session or, if its connection outlives the sign-in, ends all its access. A kick can still close it.</summary>
+    public void EndSignIn(Refusal reason)
+    {
+        if (!Client.OutlivesSignIn)
+        {
+            Close(reason);
+        }
+        else if (Interlocked.CompareExchange(ref _signInEnd, reason, null) is null)
+        {
+            Driver.Apply(core =>
+            {
+                core.Revoke(_ => true, reason, includesServerTracking: true);
+                core.RaiseEpoch(); // Discards the answers for calls in progress.
+            });
+        }
+    }
 
     /// <summary>The connection has ended for good. Stops the feeds and starts the leave grace of its presences.</summary>
     public void Dispose() => Driver.Apply(static core => core.Disconnect());

@@ -16,6 +16,12 @@ internal readonly record struct Credentials(bool HasApiKey, bool IsBackend, Date
 {
     public static Refusal Expired { get; } = new(PresenceErrorCode.TokenExpired, "The token has expired. Connect again with a new one.");
 
+    /// <summary>The ID of its <see cref="CookieSignIn"/>; null if its user does not come from a cookie.</summary>
+    public string? SignInId { get; init; }
+
+    /// <summary>Why it may not use presence, although the application's own hub has accepted its connection.</summary>
+    public Refusal? Rejection { get; init; }
+
     /// <summary>Reads the credentials of a request that opens a connection on one of our endpoints.</summary>
     /// <returns>
     /// False if the token has expired. Schemes accept it for some minutes of clock skew, but the connection would close at once, and the
@@ -23,13 +29,16 @@ internal readonly record struct Credentials(bool HasApiKey, bool IsBackend, Date
     /// </returns>
     public static bool TryRead(HttpContext context, out Credentials credentials)
     {
-        var services = context.RequestServices;
-        credentials = OfApiKey(context.Request, services.GetRequiredService<IOptions<PresenceApiOptions>>().Value);
+        var (services, signIn) = (context.RequestServices, CookieSignIn.Of(context));
+        credentials = OfApiKey(context.Request, services.GetRequiredService<IOptions<PresenceApiOptions>>().Value) with
+        {
+            SignInId = signIn?.Id,
+        };
         if (!services.GetRequiredService<IOptions<PresenceHubOptions>>().Value.CloseOnAuthenticationExpiration)
             return true;
 
         var ticket = context.Features.Get<IAuthenticateResultFeature>()?.AuthenticateResult?.Properties;
-        credentials = credentials with { ExpiresAt = ticket?.ExpiresUtc ?? ExpiryClaimOf(context.User) };
+        credentials = credentials with { ExpiresAt = ticket?.ExpiresUtc ?? signIn?.ExpiresAt ?? ExpiryClaimOf(context.User) };
         return !(credentials.ExpiresAt <= ApplicationClock.Of(services).GetUtcNow());
     }
 
@@ -40,9 +49,9 @@ internal readonly record struct Credentials(bool HasApiKey, bool IsBackend, Date
     public static Credentials OfApiKey(HttpRequest request, PresenceApiOptions options) =>
         options.ApiKey is null ? default : new(ApiKey.IsInRequest(request, options), ApiKey.IsInHeader(request, options), ExpiresAt: null);
 
-    /// <summary>The <c>exp</c> claim of a JWT (RFC 7519, section 4.1.4).</summary>
-    public static DateTimeOffset? ExpiryClaimOf(ClaimsPrincipal? user) =>
-        double.TryParse(user?.FindFirst("exp")?.Value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
+    /// <summary>The <c>exp</c> claim of a JWT (RFC 7519, section 4.1.4), or another claim of that format.</summary>
+    public static DateTimeOffset? ExpiryClaimOf(ClaimsPrincipal? user, string type = "exp") =>
+        double.TryParse(user?.FindFirst(type)?.Value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
         && seconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds()
             ? DateTimeOffset.UnixEpoch.AddSeconds(seconds)
             : null;

@@ -14,6 +14,9 @@ internal interface ISessionClient
     /// <summary>The <see cref="SignOuts.Timestamp"/> of its authentication, if that can be long before the session starts.</summary>
     long? AuthenticatedAt => null;
 
+    /// <summary>Whether the connection is the application's, and so stays open when its sign-in ends.</summary>
+    bool OutlivesSignIn => false;
+
     /// <summary>Canceled when the connection has broken.</summary>
     CancellationToken Aborted => default;
 

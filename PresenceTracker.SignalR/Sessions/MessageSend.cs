@@ -38,7 +38,7 @@ internal sealed class MessageSend(
             var call = new RequestCall(topic, (grant, token) => AuthorizeAsync(grant, fallbackKey, token));
             publishing = await session.CallAsync(slot, call, PublishAsync).ConfigureAwait(false);
         }
-        catch when (session.IsAborted || session.CloseReason is not null)
+        catch when (session.IsAborted || (session.SignInEnd ?? session.CloseReason) is not null)
         {
             if (_stamp?.Close() is { } stamping)
                 session.Registry.Background.Observe(nameof(MessageSend), PublishAfterCloseAsync(stamping));
@@ -111,8 +111,8 @@ internal sealed class MessageSend(
         try
         {
             var sender = (await stamping.ConfigureAwait(false)).Sender;
-            if (session.CloseReason is { Code: PresenceErrorCode.Unauthenticated or PresenceErrorCode.Disconnected } signedOutOrKicked)
-                signedOutOrKicked.Throw();
+            Refusal?[] ends = [session.SignInEnd, session.CloseReason];
+            Array.Find(ends, end => end?.Code is PresenceErrorCode.Unauthenticated or PresenceErrorCode.Disconnected)?.Throw();
             await PublishAsync(await AuthorizeAsync(grant: null, sender, CancellationToken.None).ConfigureAwait(false))
                 .ConfigureAwait(false);
         }

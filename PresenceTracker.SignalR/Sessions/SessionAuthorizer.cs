@@ -19,6 +19,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
     /// <exception cref="PresenceException">The attempt is rejected.</exception>
     public async ValueTask<AuthorizerAnswer> AskAsync(Attempt attempt, CancellationToken token)
     {
+        session.SignInEnd?.Throw();
         var (spec, checks, _) = attempt.Change;
         var (answer, reply) = (attempt.Answer, attempt.Call?.ReplyTo as PendingReply);
         var mayActFirst = attempt.Call is not RequestCall; // Subscriptions need not wait for bans that come from peers.

@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>Closes a session when its token expires, or when its socket does not authenticate in time. Thread-safe.</summary>
+/// <summary>Ends a session when its token or cookie expires, or when its socket does not authenticate in time. Thread-safe.</summary>
 internal sealed class SessionExpiry(ClientSession session)
 {
     // A socket's estimated memory, with its largest frame. Unauthenticated sockets share a limit, above which the oldest is evicted.
@@ -10,6 +10,9 @@ internal sealed class SessionExpiry(ClientSession session)
         PresenceErrorCode.Overloaded,
         "Unauthenticated connections reached their memory limit, so the oldest was closed (option: NodeQueueBytesMax)."
     );
+
+    // Not TokenExpired, after which the page's client would start another session at once.
+    private static readonly Refusal PageExpired = new(PresenceErrorCode.Unauthenticated, "The sign-in has expired. Reload the page.");
 
     // A Supabase client connects first and authenticates later.
     private static readonly TimeSpan AuthenticateWithin = TimeSpan.FromSeconds(30);
@@ -24,16 +27,36 @@ internal sealed class SessionExpiry(ClientSession session)
         !session.Registry.Options.AllowAnonymous
         && session is { Kind: ClientKind.Socket or ClientKind.LongPoll, Requester: { UserIds: [], IsAnonymous: true, HasApiKey: false } };
 
-    private TimeSpan? TimeLeft => session.Client.Credentials.ExpiresAt - session.Registry.Time.GetUtcNow();
+    // Other clients reconnect with the renewed cookie, which also gives them its claims.
+    private bool KeepsFirstCookie => session.Client.OutlivesSignIn || session.Kind == ClientKind.Blazor;
+
+    private Refusal Expired => session.Kind == ClientKind.Blazor ? PageExpired : Credentials.Expired;
+
+    private TimeSpan? TimeLeft
+    {
+        get
+        {
+            var credentials = session.Client.Credentials;
+            var extended = KeepsFirstCookie ? session.Registry.SignOuts?.Extensions.ExpiryOf(credentials.SignInId) : null;
+            return (extended > credentials.ExpiresAt ? extended : credentials.ExpiresAt) - session.Registry.Time.GetUtcNow();
+        }
+    }
 
     /// <summary>Call it when the session starts, after each new token, and when the connection has ended.</summary>
     public void Schedule()
     {
+        // Such a session can start after the expiry, and its first call could overtake the timer.
+        if (KeepsFirstCookie && session.CloseReason is null && TimeLeft is { Ticks: <= 0 })
+            session.EndSignIn(Expired);
+
         session.Registry.Unauthenticated.Set(Evict, session.CloseReason is null && MustAuthenticate ? UnauthenticatedBytes : 0);
         lock (_gate)
         {
             _timer?.Dispose();
-            if (session.CloseReason is not null || (MustAuthenticate ? AuthenticateWithin : TimeLeft) is not { } left)
+            if (
+                (session.CloseReason ?? session.SignInEnd) is not null
+                || (MustAuthenticate ? AuthenticateWithin : TimeLeft) is not { } left
+            )
                 return;
 
             var due = TimeSpan.FromMilliseconds(Math.Ceiling(Math.Clamp(left.TotalMilliseconds, 0, TimerMax.TotalMilliseconds)));
@@ -51,7 +74,7 @@ internal sealed class SessionExpiry(ClientSession session)
         else if (TimeLeft is not { Ticks: <= 0 })
             Schedule();
         else if (session.Registry.Options.CloseOnAuthenticationExpiration)
-            session.Close(Credentials.Expired);
+            session.EndSignIn(Expired);
         else
         {
             session.Client.DropExpiredToken();

@@ -58,7 +58,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         tracker.Events.ConnectionPresenceRemoved += OnPresenceRemoved;
         tracker.ConnectionRemoved += OnConnectionRemoved;
         SignOuts = signOuts;
-        signOuts?.Added += userId => Array.ForEach(Of(userId), CloseIfSignedOut);
+        signOuts?.Added += name => Array.ForEach(Of(name), CloseIfSignedOut);
         tracker.UserRemoved += (userId, reason) =>
             Array.ForEach(Of(userId), session => session.Driver.Apply(core => core.Kick(userId, Kicked(reason))));
         tracker.BanChanged += OnBanned;
@@ -162,9 +162,10 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
 
     public void CloseIfSignedOut(ClientSession session)
     {
-        var caller = session.Client.Caller;
-        if (SignOuts?.RefusalOf(caller.UserId, caller.User, session.Client.AuthenticatedAt) is { } signedOut)
-            session.Close(signedOut);
+        var (caller, credentials) = (session.Client.Caller, session.Client.Credentials);
+        var signedOut = SignOuts?.RefusalOf(credentials.SignInId, caller.UserId, caller.User, session.Client.AuthenticatedAt);
+        if ((credentials.Rejection ?? signedOut) is { } reason)
+            session.EndSignIn(reason);
     }
 
     public void Remove(ClientSession session, IEnumerable<string> userIds)

@@ -28,8 +28,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
     /// connection. The <see cref="IPresenceAuthorizer"/> and the <see cref="PresenceHubOptions"/> apply as they do for hubs.
     /// </summary>
     /// <remarks>
-    /// <para>CORS does not apply to WebSockets, so any site can connect with a user's cookies. To restrict that, call
-    /// <c>services.Configure&lt;WebSocketOptions&gt;(options => options.AllowedOrigins.Add("https://chat.example"))</c>.</para>
+    /// <para>A cookie opens a connection only from the application's origin, or from one that its CORS policy allows.</para>
     /// <para>The user id comes from <see cref="PresenceHubOptions.UseUserId"/>. An <c>IUserIdProvider</c> only applies to hubs.</para>
     /// </remarks>
     /// <param name="pattern">If it ends with <c>/websocket</c>, long polling is also mapped, at <c>/longpoll</c> next to it.</param>
@@ -54,7 +53,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
                 .ExcludeFromDescription();
         }
 
-        return group;
+        return CookieOrigins.Guard(group);
     }
 
     /// <summary>
@@ -74,7 +73,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
         var group = endpoints.MapGroup(pattern).ExcludeFromDescription();
         group.MapPost("", BroadcastEndpoint.SendBatchAsync).WithDisplayName("Presence broadcasts");
         group.MapPost("{topic}/events/{event}", BroadcastEndpoint.SendOneAsync).WithDisplayName("Presence broadcast");
-        return group;
+        return CookieOrigins.Guard(group);
     }
 
     private static void RequireServices(IEndpointRouteBuilder endpoints, [CallerMemberName] string caller = "")

@@ -66,8 +66,8 @@ internal sealed partial class SocketUser
                 .AuthenticateAsync(token, BearerAuthenticator.UseDefaultSchemeAsync, aborted)
                 .ConfigureAwait(false);
             var expiresAt = BearerAuthenticator.ExpiryOf(result);
-            var credentials = _initialIdentity.Credentials with { ExpiresAt = expiresAt };
-            var signedOut = _signOuts.RefusalOf(_options.UserIdOf(result.Principal), result.Principal);
+            var credentials = _initialIdentity.Credentials with { ExpiresAt = expiresAt, SignInId = null };
+            var signedOut = _signOuts.RefusalOf(cookieSignInId: null, _options.UserIdOf(result.Principal), result.Principal);
             var next =
                 result.Principal is { } user && signedOut is null && !(expiresAt <= _time.GetUtcNow())
                     ? new(_initialIdentity.Caller with { UserId = _options.UserIdOf(user), User = user }, credentials, token)

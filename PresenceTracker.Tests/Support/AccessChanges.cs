@@ -21,10 +21,11 @@ internal static class AccessChanges
     }
 
     /// <summary>Completes when the server has recorded the user's next sign-out, which can be after the call has returned.</summary>
-    public static Task NextSignOutAsync(this WebServer server, string user)
+    /// <param name="user">Null for any sign-out, including that of a cookie.</param>
+    public static Task NextSignOutAsync(this WebServer server, string? user = null)
     {
         var recorded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        server.Services.GetRequiredService<SignOuts>().Added += id => _ = id == user && recorded.TrySetResult();
+        server.Services.GetRequiredService<SignOuts>().Added += id => _ = id == (user ?? id) && recorded.TrySetResult();
         return recorded.Task.InTime();
     }
 }

@@ -11,7 +11,7 @@ internal sealed partial class SocketClient : IDisposable, IAsyncDisposable
     private readonly WebSocket _socket;
     private readonly byte[] _buffer = new byte[64 * 1024];
 
-    private SocketClient(WebSocket socket) => _socket = socket;
+    public SocketClient(WebSocket socket) => _socket = socket;
 
     public string? SubProtocol => _socket.SubProtocol;
 

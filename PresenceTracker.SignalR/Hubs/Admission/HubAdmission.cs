@@ -25,6 +25,7 @@ namespace PresenceTracker.SignalR.Hubs.Admission;
 /// <remarks>
 /// An <see cref="EndpointGuard"/> is an access check, stored in both an endpoint's delegate and its metadata. Under Azure SignalR Service,
 /// the application only sees negotiate requests, whose delegate the SDK replaces. The copy then has no gate, and only restores the guards.
+/// Either copy also has a <see cref="HubSignInGuard"/>.
 /// </remarks>
 internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider services) : MatcherPolicy, IEndpointSelectorPolicy
 {
@@ -100,33 +101,53 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
     private static bool IsAuthenticationRefresh(Endpoint endpoint) =>
         endpoint.Metadata.Any(item => item.GetType().FullName == "Microsoft.AspNetCore.Http.Connections.AuthenticationRefreshMetadata");
 
-    private bool IsReplaced(Endpoint endpoint) => UsesAzure ? AzureSignalRGuards.IsNegotiate(endpoint) : IsGated(endpoint);
+    private bool IsReplaced(Endpoint endpoint) => UsesAzure ? AzureSignalRGuards.IsNegotiate(endpoint) : HubOf(endpoint) is not null;
 
-    private bool IsGated(Endpoint endpoint) =>
-        endpoint.Metadata.GetMetadata<HubMetadata>() is { } hub && _hubs.ContainsKey(hub.HubType) && !IsAuthenticationRefresh(endpoint);
+    private Type? HubOf(Endpoint endpoint) =>
+        endpoint.Metadata.GetMetadata<HubMetadata>()?.HubType is { } hub && _hubs.ContainsKey(hub) ? hub : null;
 
-    /// <returns>Null for the application's own hub: with a limit on unsent bytes, its broadcasts would wait for a slow client.</returns>
-    private TimeSpan? LiftDelayOf(RouteEndpoint hub)
+    // SignalR adds a hub's connection options only to its negotiate endpoint, which is below its route, as is that for refreshes.
+    private IEnumerable<HttpConnectionDispatcherOptions> OptionsOf(RouteEndpoint hub)
     {
-        if (!hub.Metadata.GetRequiredMetadata<HubMetadata>().HubType.IsAssignableTo(typeof(PresenceHub)))
-            return null;
-
-        // SignalR adds a hub's connection options only to its negotiate endpoint.
-        var negotiate = $"{hub.RoutePattern.RawText?.TrimEnd('/')}/negotiate";
+        var route = hub.RoutePattern.RawText?.TrimEnd('/');
+        var isBelow = AzureSignalRGuards.IsNegotiate(hub) || IsAuthenticationRefresh(hub);
+        var negotiate = $"{(isBelow ? route?[..Math.Max(route.LastIndexOf('/'), 0)] : route)}/negotiate";
         return services
             .GetRequiredService<EndpointDataSource>()
             .Endpoints.Where(endpoint => (endpoint as RouteEndpoint)?.RoutePattern.RawText == negotiate)
-            .SelectMany(endpoint => endpoint.Metadata.OfType<HttpConnectionDispatcherOptions>())
-            .Min(options => (TimeSpan?)LimitedWebSocket.LiftDelayFor(options.TransportSendTimeout));
+            .SelectMany(endpoint => endpoint.Metadata.OfType<HttpConnectionDispatcherOptions>());
     }
+
+    /// <returns>Null for the application's own hub: with a limit on unsent bytes, its broadcasts would wait for a slow client.</returns>
+    private TimeSpan? LiftDelayOf(RouteEndpoint endpoint) =>
+        HubOf(endpoint)!.IsAssignableTo(typeof(PresenceHub))
+            ? OptionsOf(endpoint).Min(options => (TimeSpan?)LimitedWebSocket.LiftDelayFor(options.TransportSendTimeout))
+            : null;
+
+    // An application that only uses the backplane has no sessions.
+    private RequestDelegate WithSignIn(RouteEndpoint endpoint, RequestDelegate next) =>
+        HubOf(endpoint) is { } hub && SignOuts.Find(services) is not null
+            ? new HubSignInGuard(
+                hub,
+                _hubs[hub].Memory,
+                OptionsOf(endpoint).Any(options => options.CloseOnAuthenticationExpiration),
+                UsesAzure
+            ).Wrap(next)
+            : next;
 
     private RouteEndpoint Replace(RouteEndpoint endpoint)
     {
         var (metadata, next) = (endpoint.Metadata, endpoint.RequestDelegate!);
-        if (UsesAzure)
-            return new(WithGuards(endpoint, next), endpoint.RoutePattern, endpoint.Order, metadata, endpoint.DisplayName);
+        if (UsesAzure || IsAuthenticationRefresh(endpoint))
+            return new(
+                WithGuards(endpoint, WithSignIn(endpoint, next)),
+                endpoint.RoutePattern,
+                endpoint.Order,
+                metadata,
+                endpoint.DisplayName
+            );
 
-        var hub = metadata.GetRequiredMetadata<HubMetadata>().HubType;
+        var hub = HubOf(endpoint)!;
         var needs = _hubs[hub];
         var isNegotiate = AzureSignalRGuards.IsNegotiate(endpoint);
         var usesPresence = needs.Memory;
@@ -138,14 +159,13 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
         }
 
         // The guards also run first, so that a request that they reject takes no place in the queue.
-        var admit = WithGuards(endpoint, AdmitAsync);
+        var admit = WithGuards(endpoint, WithSignIn(endpoint, AdmitAsync));
+        var resume = WithSignIn(endpoint, context => PresenceMethods.UserSends.ServeAsync(context, next));
         return new(ServeAsync, endpoint.RoutePattern, endpoint.Order, new([.. metadata, this]), endpoint.DisplayName);
 
         // A request with an id was admitted when it negotiated, because SignalR accepts only the ids that it has issued.
         Task ServeAsync(HttpContext context) =>
-            isNegotiate || StringValues.IsNullOrEmpty(context.Request.Query["id"])
-                ? admit(context)
-                : PresenceMethods.UserSends.ServeAsync(context, next);
+            isNegotiate || StringValues.IsNullOrEmpty(context.Request.Query["id"]) ? admit(context) : resume(context);
 
         async Task AdmitAsync(HttpContext context)
         {

@@ -22,6 +22,8 @@ internal sealed class ClientActivity(ConnectionContext connection, LiveConnectio
     /// <summary>The activity of the connection that the caller is serving. Blazor gives a circuit no other way to reach it.</summary>
     public static ClientActivity? Current => OfConnection.Value;
 
+    public ConnectionContext Connection => connection;
+
     /// <summary>The handle with which a stopping node moves the connection to another node. Null under Azure SignalR Service.</summary>
     public LiveConnection? Live => live;
 

@@ -56,6 +56,8 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 
     public Credentials Credentials => Identity.Credentials;
 
+    public bool OutlivesSignIn => !HubType.IsAssignableTo(typeof(PresenceHub));
+
     public bool WantsMessageIds { get; set; }
 
     public bool WantsJoinTimes { get; }
@@ -176,7 +178,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         }
 
         if (!WantsNotices)
-            return false;
+            return Session.SignInEnd is not null;
 
         var kind =
             spec.Topic is null ? "keys"

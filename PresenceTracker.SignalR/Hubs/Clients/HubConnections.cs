@@ -23,10 +23,8 @@ internal sealed class HubConnections(SessionRegistry sessions, TopicFeeds feeds,
 
     public void Add(HubConnectionContext connection, Type hubType)
     {
-        var client = new HubClient(connection, HubCredentials.Of(connection.GetHttpContext(), api.Value), sessions, feeds, policy)
-        {
-            HubType = hubType,
-        };
+        var credentials = HubCredentials.Of(connection.GetHttpContext(), connection.User, api.Value);
+        var client = new HubClient(connection, credentials, sessions, feeds, policy) { HubType = hubType };
         var presences = client.Presences;
         _connections[connection.ConnectionId] = (client, NameIfUnsupported(connection.Protocol));
 

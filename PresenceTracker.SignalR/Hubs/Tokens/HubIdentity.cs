@@ -68,7 +68,7 @@ internal sealed class HubIdentity
     private Renewal? CurrentRenewal =>
         _renewal is { } renewal && !(LaterRequestUser is { } user && HubCredentials.ExpiryOf(user) > renewal.LatestExpiry) ? renewal : null;
 
-    /// <summary>Called once a second. Closes the session if the user has changed, and reauthorizes it if the claims have.</summary>
+    /// <summary>Called once a second. Ends the sign-in if the user has changed, and reauthorizes the session if the claims have.</summary>
     public void Check()
     {
         if (_user?.User is not { } user || user == _lastCheckedUser)
@@ -77,7 +77,7 @@ internal sealed class HubIdentity
         var before = _lastCheckedUser;
         _lastCheckedUser = user;
         if (IdentityOf(user) != IdentityOf(_initialCaller.User))
-            Session.Close(OtherUser);
+            Session.EndSignIn(OtherUser);
         else if (!HaveSameContent(user.Claims, before?.Claims ?? []))
             Session.Tracker.Background.Observe(nameof(HubClient), _client.Presences.IdentityChangedAsync());
     }

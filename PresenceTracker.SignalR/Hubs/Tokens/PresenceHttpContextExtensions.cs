@@ -9,12 +9,12 @@ namespace PresenceTracker;
 public static class PresenceHttpContextExtensions
 {
     /// <summary>
-    /// Ends the connections, event streams and Blazor subscriptions of the request's sign-in on every node, with
-    /// <see cref="PresenceErrorCode.Unauthenticated"/>. Call it where you call <c>SignOutAsync</c>. It does nothing for an anonymous user.
+    /// Ends the access of the request's token on every node, with <see cref="PresenceErrorCode.Unauthenticated"/>. It does nothing for an
+    /// anonymous user. With cookie authentication you do not need it, because <c>SignOutAsync</c> ends the cookie's access.
     /// </summary>
     /// <remarks>
-    /// A sign-in is identified by the user ID and the last <c>sid</c> claim, and cannot reconnect for one minute. Without that claim, all
-    /// devices of the user are disconnected, and cannot reconnect for five seconds. Unreachable nodes receive the request when they return.
+    /// The tokens that have the same user ID and the same last <c>sid</c> claim cannot reconnect for one minute. Without that claim, all
+    /// such tokens of the user cannot reconnect for five seconds. Unreachable nodes receive the request when they return.
     /// </remarks>
     /// <exception cref="LimitExceededException">The user ID is too long, or too many calls are waiting for other nodes.</exception>
     public static async Task SignOutOfPresenceAsync(this HttpContext context)
@@ -28,7 +28,12 @@ public static class PresenceHttpContextExtensions
         if (user.Identities.Any(identity => identity.IsAuthenticated) && services.GetService<IUserIdProvider>() is not null)
             userIds.Add(await HubTokenValidator.UserIdOfAsync(context).ConfigureAwait(false));
 
-        await Task.WhenAll(userIds.OfType<string>().Distinct().Select(userId => tracker.SignOutAsync(userId, SignOuts.SignInIdOf(user))))
-            .ConfigureAwait(false);
+        string[] names = [.. userIds.OfType<string>().Distinct()];
+        foreach (var name in names)
+            tracker.Settings.CheckKey(name);
+
+        if (CookieSignIn.Of(context) is { } cookie)
+            await services.GetRequiredService<SignOuts>().EndAsync(cookie.Id).ConfigureAwait(false);
+        await Task.WhenAll(names.Select(name => tracker.SignOutAsync(name, SignOuts.SignInIdOf(user)))).ConfigureAwait(false);
     }
 }

@@ -25,9 +25,9 @@ public sealed class UserTrackingOptions
 
     /// <summary>
     /// Whether a connection is listed only after the hub's <c>OnConnectedAsync</c> has succeeded, so that other clients never see a user
-    /// that it rejects. Default: false, which lists the connection before that method runs, and removes it at once if the method throws.
+    /// that it rejects. Default: true. Set it to false only if that method needs the connection's own presence, for example to update it.
     /// </summary>
-    public bool TrackAfterConnected { get; set; }
+    public bool TrackAfterConnected { get; set; } = true;
 
     /// <summary>
     /// Called first for each new connection, with the ids of all online users in ordinal order, including the client's own. The other

@@ -12,9 +12,9 @@ public static class UserTrackingSignalRServerBuilderExtensions
     /// changes, and its clients receive only the events that you configure. Also calls <c>AddPresence()</c>.
     /// </summary>
     /// <remarks>
-    /// <para>The user id is SignalR's <see cref="HubCallerContext.UserIdentifier"/>. A connection is listed before the hub's
-    /// <see cref="Hub.OnConnectedAsync"/> runs, unless you set <see cref="UserTrackingOptions.TrackAfterConnected"/>. An anonymous
-    /// connection is not listed, but receives the events.</para>
+    /// <para>The user id is SignalR's <see cref="HubCallerContext.UserIdentifier"/>. A connection is listed when the hub's
+    /// <see cref="Hub.OnConnectedAsync"/> has succeeded, and until its sign-in ends. An anonymous connection is not listed, but receives
+    /// the events.</para>
     /// <para>A user who is banned from all topics cannot connect. A connection that a topic ban, the authorizer or a limit rejects stays
     /// open, but is not listed and receives no events. A temporary failure, such as an authorizer that throws, is retried.</para>
     /// <para>An invalid topic throws <see cref="Options.OptionsValidationException"/> at startup.</para>

@@ -18,7 +18,7 @@ public sealed class IssuerKeysTests : IAsyncLifetime
     private readonly FakeTimeProvider _time = new(DateTimeOffset.UtcNow);
     private MockIssuer _issuer = null!;
 
-    private string[] KeysUrlOptions => ["--jwt-keys-url", $"{_issuer.Origin}/keys", .. Common];
+    private string[] KeysUrlOptions => ["--jwt-keys-url", $"{_issuer.Origin}/keys", "--jwt-issuer", TestJwts.Issuer, .. Common];
 
     public async Task InitializeAsync() => _issuer = await MockIssuer.StartAsync();
 
@@ -147,20 +147,13 @@ public sealed class IssuerKeysTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_keys_URL_without_an_issuer_accepts_any_issuer_and_logs_a_warning()
+    public async Task A_keys_URL_accepts_no_token_of_another_issuer_with_the_same_keys()
     {
         _issuer.PublishKeys();
-        using var log = new RecordingLoggerProvider("PresenceTracker.Host");
-        await using var node = await HostNode.StartAsync(services => services.AddSingleton<ILoggerProvider>(log), KeysUrlOptions);
+        await using var node = await HostNode.StartAsync(KeysUrlOptions);
 
         await WaitForAsync(node, PathWith(_issuer.Token()), "^200");
-        await Expect.UntilAsync(
-            () =>
-                log.Entries.Any(entry =>
-                    entry.Level == LogLevel.Warning && entry.Text.Contains("without --jwt-issuer", StringComparison.Ordinal)
-                ),
-            "the warning"
-        );
+        Assert.Matches("^401", await GetAsync(node, PathWith(_issuer.Token("""{"iss":"https://issuer.example/other-tenant"}"""))));
     }
 
     [Fact]

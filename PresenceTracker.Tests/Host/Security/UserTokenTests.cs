@@ -265,6 +265,7 @@ public sealed class UserTokenTests(UserTokenTests.TokenHost host) : IClassFixtur
     [InlineData("without comments", "--jwt-secret", "# this one is in use since the first of March\n" + TestJwts.Secret)]
     [InlineData("differs from the API key", "--jwt-secret", TestJwts.Secret, "--api-key", TestJwts.Secret)]
     [InlineData("require --jwt-audience", "--jwt-issuer", TestJwts.Issuer)]
+    [InlineData("requires --jwt-issuer", "--jwt-keys-url", "https://issuer.example/keys", "--jwt-audience", "a")]
     [InlineData("an https:// URL", "--jwt-keys-url", "http://issuer.example/keys", "--jwt-audience", "a")]
     [InlineData("an https:// URL", "--jwt-issuer", "http://issuer.example", "--jwt-audience", "a")]
     [InlineData("requires --jwt-audience", "--jwt-secret", TestJwts.Secret, "--jwt-audience-claim", "azp")]

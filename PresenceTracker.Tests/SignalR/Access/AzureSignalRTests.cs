@@ -1,4 +1,7 @@
+using System.Security.Claims;
+using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.DataProtection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using Microsoft.IdentityModel.JsonWebTokens;
@@ -71,6 +74,33 @@ public sealed class AzureSignalRTests : WebServerTest
         await AssertUnauthorizedAsync(new Uri(hub, query));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_sign_out_or_the_expiry_of_a_cookie_closes_a_hub_that_is_mapped_with_MapHub(bool signsOut)
+    {
+        var app = Build();
+        app.MapHub<PresenceHub>("/hubs/presence")
+            .RequireAuthorization(policy => policy.AddAuthenticationSchemes("Cookies").RequireAssertion(_ => true));
+        app.MapGet("/in", context =>
+            context.SignInAsync("Cookies", new(new ClaimsIdentity([new(ClaimTypes.NameIdentifier, "ann")], "test")))
+        );
+        app.MapGet("/out", context => context.SignOutAsync("Cookies"));
+        var (hub, cookies) = (await StartAsync(app), new CookieContainer());
+        using var browser = new HttpClient(new HttpClientHandler { CookieContainer = cookies });
+        await browser.GetStringAsync(new Uri(hub, "/in"));
+        var tab = DisposeAfterTest(new HubConnectionBuilder().WithUrl(hub, http => http.Cookies = cookies).Build());
+        await tab.StartAsync().InTime();
+        Assert.Equal("ann", await tab.InvokeAsync<string>("GetPresenceUserId").InTime());
+
+        if (signsOut)
+            await browser.GetStringAsync(new Uri(hub, "/out"));
+        else
+            _time.Advance(TimeSpan.FromDays(14));
+
+        await Expect.UntilAsync(() => tab.State == HubConnectionState.Disconnected, "the tab to be closed");
+    }
+
     [Fact]
     public async Task Startup_fails_if_only_one_route_of_a_hub_requires_the_key()
     {
@@ -124,6 +154,10 @@ public sealed class AzureSignalRTests : WebServerTest
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         TestTokens.AddTo(builder.Services.AddSingleton<TimeProvider>(_time).Configure<PresenceApiOptions>(api => api.ApiKey = "secret"));
+        builder
+            .Services.AddAuthorization()
+            .AddAuthentication()
+            .AddCookie(cookie => cookie.DataProtectionProvider = new EphemeralDataProtectionProvider());
         if (withPresence)
             builder.Services.AddPresenceTracker(node => node.InMemory = true).AddSignalR().AddPresence();
         builder

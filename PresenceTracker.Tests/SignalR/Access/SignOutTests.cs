@@ -10,7 +10,7 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Access;
 
-/// <summary>A cookie sign-out whose response never reaches the tabs. <see cref="UserIdTests"/> covers the other endpoints.</summary>
+/// <summary>A cookie sign-out whose response never reaches the tabs. <see cref="SignInLifetimeTests"/> has all endpoints.</summary>
 public sealed class SignOutTests : WebServerTest
 {
     private readonly EphemeralDataProtectionProvider _keys = new();
@@ -25,10 +25,10 @@ public sealed class SignOutTests : WebServerTest
         Uri[] hubs = [first.Hub, (await StartAsync(first)).Hub];
         var unused = await StartAsync(first);
         await Expect.UntilAsync(() => first.Tracker.Nodes.Count == 3, "the nodes to join");
-        var laptop = await SignInAsync(first, "laptop");
+        var laptop = await SignInAsync(first);
         var tabs = await Task.WhenAll(Enumerable.Range(0, 15).Select(tab => OpenTabAsync(hubs[tab % 2], laptop)));
-        var phone = await OpenTabAsync(hubs[1], await SignInAsync(first, "phone"));
-        var signOutOnUnused = unused.NextSignOutAsync("ann");
+        var phone = await OpenTabAsync(hubs[1], await SignInAsync(first));
+        var signOutOnUnused = unused.NextSignOutAsync();
 
         Assert.Equal(HttpStatusCode.OK, await GetAsync(first, "/out", laptop));
 
@@ -38,32 +38,43 @@ public sealed class SignOutTests : WebServerTest
         await Expect.UntilAsync(() => first.Tracker.GetByKey(Room, "ann").Count == 1, "only the phone to stay listed");
         Assert.Empty(phone);
         Assert.Equal(HttpStatusCode.Unauthorized, await GetAsync(unused, "/api/keys/ann", laptop));
-        Assert.Equal(HttpStatusCode.OK, await GetAsync(unused, "/api/keys/ann", await SignInAsync(first, "again")));
+        Assert.Equal(HttpStatusCode.OK, await GetAsync(unused, "/api/keys/ann", await SignInAsync(first)));
     }
 
     [Fact]
-    public async Task Without_the_sid_claim_the_user_is_rejected_for_five_seconds()
+    public async Task Signing_out_of_presence_rejects_the_cookie_and_no_other_browser()
     {
         var app = await StartAsync();
-        await Task.WhenAll(app.NextSignOutAsync("ann"), GetAsync(app, "/out", await SignInAsync(app, sid: "")));
-        var phone = await SignInAsync(app, sid: "");
+        var (laptop, phone) = (await SignInAsync(app), await SignInAsync(app));
 
-        _time.Advance(TimeSpan.FromSeconds(4));
-        Assert.Equal(HttpStatusCode.Unauthorized, await GetAsync(app, "/api/keys/ann", phone));
-        _time.Advance(TimeSpan.FromSeconds(1));
+        await Task.WhenAll(app.NextSignOutAsync("ann"), GetAsync(app, "/out-of-presence", laptop));
+
+        Assert.Equal(HttpStatusCode.Unauthorized, await GetAsync(app, "/api/keys/ann", laptop));
         Assert.Equal(HttpStatusCode.OK, await GetAsync(app, "/api/keys/ann", phone));
     }
 
     [Fact]
-    public async Task An_application_hub_with_its_own_user_IDs_closes_the_connection_and_each_reconnect()
+    public async Task Without_the_sid_claim_the_tokens_of_the_user_are_rejected_for_five_seconds()
+    {
+        var app = await StartAsync();
+        await Task.WhenAll(app.NextSignOutAsync("ann"), GetAsync(app, "/out-of-presence?user=ann", cookie: "theme=dark"));
+
+        _time.Advance(TimeSpan.FromSeconds(4));
+        Assert.Equal(HttpStatusCode.Unauthorized, await GetAsync(app, "/api/keys/ann?user=ann", cookie: "theme=dark"));
+        _time.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal(HttpStatusCode.OK, await GetAsync(app, "/api/keys/ann?user=ann", cookie: "theme=dark"));
+    }
+
+    [Fact]
+    public async Task A_hub_with_its_own_user_IDs_closes_the_connection_and_rejects_each_reconnect()
     {
         var app = await StartAsync(provider: new UserIdTests.TenantProvider());
-        var cookie = await SignInAsync(app, "laptop");
+        var cookie = await SignInAsync(app);
         var tab = await OpenTabAsync(new Uri(app.Url, "/own"), cookie);
 
         await GetAsync(app, "/out", cookie);
 
-        await Expect.UntilAsync(() => tab.Count(outcome => outcome == "Unauthenticated") >= 2, "the reconnect to be closed");
+        await Expect.UntilAsync(() => tab.Count(outcome => outcome == "Unauthenticated") >= 2, "the reconnect to be rejected");
         await Expect.UntilAsync(() => !app.Tracker.IsOnline("acme:ann"), "ann to leave");
     }
 
@@ -71,7 +82,7 @@ public sealed class SignOutTests : WebServerTest
     public async Task A_user_who_signs_out_and_is_forgotten_gets_no_time_when_the_leave_grace_ends()
     {
         var app = await StartAsync(nodeTime: _time);
-        var cookie = await SignInAsync(app, "laptop");
+        var cookie = await SignInAsync(app);
         var tab = await OpenTabAsync(app.Hub, cookie);
 
         await GetAsync(app, "/out", cookie);
@@ -87,39 +98,38 @@ public sealed class SignOutTests : WebServerTest
     }
 
     [Theory]
-    [InlineData("laptop", "laptop", false)]
-    [InlineData("", "", true)]
-    [InlineData("laptop", "phone", true)]
-    public async Task A_poll_saves_rebuilt_claims_unless_its_sign_in_has_ended_on_another_node(string ended, string polling, bool isSaved)
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_poll_saves_rebuilt_claims_unless_its_sign_in_has_ended_on_another_node(bool isOtherDevice)
     {
         var first = await StartAsync();
         var second = await StartAsync(first);
         await Expect.UntilAsync(() => first.Tracker.Nodes.Count == 2, "the nodes to join");
-        using var tab = WithCookie(second, await SignInAsync(first, polling));
+        var cookie = await SignInAsync(first);
+        using var tab = WithCookie(second, cookie);
         using var negotiated = await tab.PostAsync($"{second.Hub}/negotiate", content: null);
         var id = JsonNode.Parse(await negotiated.Content.ReadAsStringAsync())!["connectionId"];
         var poll = tab.GetAsync($"{second.Hub}?id={id}&rebuild&hold");
         await _pollArrived.Task.InTime();
 
-        await Task.WhenAll(second.NextSignOutAsync("ann"), GetAsync(first, "/out", await SignInAsync(first, ended)));
+        await Task.WhenAll(second.NextSignOutAsync(), GetAsync(first, "/out", isOtherDevice ? await SignInAsync(first) : cookie));
         _pollReleased.SetResult();
 
         using var response = await poll.InTime();
-        Assert.Equal((HttpStatusCode.OK, isSaved), (response.StatusCode, response.Headers.Contains("Set-Cookie")));
+        Assert.Equal((HttpStatusCode.OK, isOtherDevice), (response.StatusCode, response.Headers.Contains("Set-Cookie")));
     }
 
-    [Theory]
-    [InlineData("laptop", false)]
-    [InlineData("", true)]
-    public async Task A_rejected_reconnect_saves_rebuilt_claims_only_if_it_may_be_from_another_device(string sid, bool isSaved)
+    [Fact]
+    public async Task A_rejected_reconnect_saves_no_rebuilt_claims()
     {
         var app = await StartAsync();
-        using var tab = WithCookie(app, await SignInAsync(app, sid));
-        await Task.WhenAll(app.NextSignOutAsync("ann"), GetAsync(app, "/out", await SignInAsync(app, sid)));
+        var cookie = await SignInAsync(app);
+        using var tab = WithCookie(app, cookie);
+        await GetAsync(app, "/out", cookie);
 
         using var response = await tab.GetAsync($"{app.Hub}?rebuild");
 
-        Assert.Equal((HttpStatusCode.Unauthorized, isSaved), (response.StatusCode, response.Headers.Contains("Set-Cookie")));
+        Assert.Equal((HttpStatusCode.Unauthorized, false), (response.StatusCode, response.Headers.Contains("Set-Cookie")));
     }
 
     private static Task RebuildClaimsAsync(CookieValidatePrincipalContext context)
@@ -136,9 +146,9 @@ public sealed class SignOutTests : WebServerTest
     private static HttpClient WithCookie(HubApp app, string cookie) =>
         new(InMemoryServers.HandlerFor(app.Url)) { DefaultRequestHeaders = { { "Cookie", cookie } } };
 
-    private static async Task<string> SignInAsync(HubApp app, string sid)
+    private static async Task<string> SignInAsync(HubApp app)
     {
-        using var response = await app.Http.GetAsync($"/in?sid={sid}");
+        using var response = await app.Http.GetAsync("/in");
         return response.Headers.GetValues("Set-Cookie").Single().Split(';')[0];
     }
 
@@ -200,17 +210,13 @@ public sealed class SignOutTests : WebServerTest
                 map: app =>
                 {
                     app.Use(HoldPollAsync);
+                    HubApp.SignInByQuery(app);
                     app.MapHub<PresenceHub>("/own");
-                    app.MapGet("/in", (HttpContext context, string sid) =>
-                    {
-                        Claim[] claims = sid == "" ? [] : [new("sid", sid)];
-                        return context.SignInAsync(new(new ClaimsIdentity([new(ClaimTypes.NameIdentifier, "ann"), .. claims], "cookie")));
-                    });
-                    app.MapGet("/out", async context =>
-                    {
-                        await context.SignOutAsync();
-                        await context.SignOutOfPresenceAsync();
-                    });
+                    app.MapGet("/in", context =>
+                        context.SignInAsync(new(new ClaimsIdentity([new(ClaimTypes.NameIdentifier, "ann")], "cookie")))
+                    );
+                    app.MapGet("/out", context => context.SignOutAsync());
+                    app.MapGet("/out-of-presence", context => context.SignOutOfPresenceAsync());
                 }
             )
         );

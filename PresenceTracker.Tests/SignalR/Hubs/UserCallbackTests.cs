@@ -38,29 +38,29 @@ public sealed class UserCallbackTests : WebServerTest
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_user_that_the_hub_rejects_gets_no_leave_grace(bool trackAfterConnected)
+    public async Task A_user_that_the_hub_rejects_is_not_announced_by_default_and_never_gets_a_leave_grace(bool isDefault)
     {
-        await StartAsync(options => options.TrackAfterConnected = trackAfterConnected);
+        await StartAsync(options => options.TrackAfterConnected &= isDefault);
         var ann = await ConnectAsync("ann", "list ann");
 
         Assert.Matches("^closed .*Go away", await (await ConnectAsync(UsersHub.Unwelcome)).NextAsync());
 
         await ConnectAsync("bob", "list ann,bob");
-        await ann.ReceivesAsync(trackAfterConnected ? ["online bob"] : ["online unwelcome", "offline unwelcome", "online bob"]);
+        await ann.ReceivesAsync(isDefault ? ["online bob"] : ["online unwelcome", "offline unwelcome", "online bob"]);
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_user_whose_connection_the_hub_aborts_gets_no_leave_grace(bool trackAfterConnected)
+    public async Task A_user_whose_connection_the_hub_aborts_gets_no_leave_grace(bool isDefault)
     {
-        await StartAsync(options => options.TrackAfterConnected = trackAfterConnected);
+        await StartAsync(options => options.TrackAfterConnected &= isDefault);
         var ann = await ConnectAsync("ann", "list ann");
 
         Assert.StartsWith("closed", await (await ConnectAsync(UsersHub.Aborted)).NextAsync(), StringComparison.Ordinal);
 
         await ConnectAsync("bob", "list ann,bob");
-        await ann.ReceivesAsync(trackAfterConnected ? ["online bob"] : ["online aborted", "offline aborted", "online bob"]);
+        await ann.ReceivesAsync(isDefault ? ["online bob"] : ["online aborted", "offline aborted", "online bob"]);
     }
 
     [Fact]

@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.AspNetCore.Mvc.RazorPages;
 using Microsoft.EntityFrameworkCore;
-using PresenceTracker;
 
 namespace HelpDesk.Pages;
 
@@ -20,8 +19,7 @@ public sealed class SignInModel(AppDb db) : PageModel
         if (await db.Agents.FindAsync(id) is not { } agent)
             return RedirectToPage();
 
-        // With a session ID, a sign-out disconnects only the tabs of this browser.
-        Claim[] claims = [new(ClaimTypes.NameIdentifier, agent.Id), new("name", agent.Name), new("sid", Guid.NewGuid().ToString())];
+        Claim[] claims = [new(ClaimTypes.NameIdentifier, agent.Id), new("name", agent.Name)];
         await HttpContext.SignInAsync(new(new ClaimsIdentity(claims, "demo")));
         return LocalRedirect(Url.IsLocalUrl(returnUrl) ? returnUrl : "~/");
     }
@@ -29,7 +27,6 @@ public sealed class SignInModel(AppDb db) : PageModel
     public async Task<IActionResult> OnPostSignOutAsync()
     {
         await HttpContext.SignOutAsync();
-        await HttpContext.SignOutOfPresenceAsync();
         return RedirectToPage();
     }
 }

@@ -1,13 +1,12 @@
 using System.Text.RegularExpressions;
 using PresenceTracker.EndToEndTests.Packages;
 using PresenceTracker.SignalR.Client;
-using PresenceTracker.Tests.Docs;
 
 namespace PresenceTracker.EndToEndTests.Docs;
 
-/// <summary>The sign-out recipe of the authentication guide, in the template with ASP.NET Core Identity and its own pages.</summary>
+/// <summary>A sign-out in the template with ASP.NET Core Identity and its own pages.</summary>
 [Collection(UserProgramCollection.Name)]
-public sealed class IdentityRecipeTests
+public sealed class IdentityTemplateTests
 {
     // The test does not read the server's output after its start, and a full pipe would block it.
     private const string Quiet = "--Logging:LogLevel:Microsoft.EntityFrameworkCore=Warning";
@@ -18,7 +17,13 @@ public sealed class IdentityRecipeTests
     public async Task Logging_out_disconnects_only_that_browser_even_after_Identity_has_rebuilt_its_cookie()
     {
         using var application = await TemplateApplication.CreateAsync("webapp", "--auth", "Individual");
-        application.Paste(Example.InGuide("authentication.md").Single(example => example.Text.Contains("IdentityConstants")).Text);
+        application.Paste(
+            """
+            builder.Services.AddSignalR().AddPresence();
+
+            app.MapPresenceHub();
+            """
+        );
 
         // The test confirms no email address, and does not wait 30 minutes for Identity to rebuild the claims.
         application.Paste(

@@ -1,0 +1,202 @@
+using Microsoft.AspNetCore.Authentication.Cookies;
+using Microsoft.AspNetCore.Authentication.JwtBearer;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Cors.Infrastructure;
+using Microsoft.Extensions.Logging;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
+
+namespace PresenceTracker.Tests.SignalR.Access;
+
+/// <summary>A cookie opens a connection only from the application's origin, or from one that its CORS policy allows.</summary>
+public sealed class CookieOriginTests : BrowserTestBase
+{
+    private const string Negotiate = "POST /hubs/presence/negotiate";
+    private const string Site = "https://chat.example";
+    private const string Other = "https://other.example";
+
+    private static readonly (string, string) SameOrigin = ("Sec-Fetch-Site", "same-origin");
+
+    private static readonly string[] Requests =
+    [
+        Negotiate,
+        "GET /hubs/presence?id=negotiated-by-another-client",
+        "POST /mapped/negotiate",
+        "POST /own/negotiate",
+        "POST /rooms/negotiate",
+        "GET /socket/websocket?vsn=2.0.0",
+        "GET /socket/longpoll?vsn=2.0.0",
+        "POST /realtime/v1/api/broadcast",
+        "GET /api/topics/room:1/events",
+        "POST /api/topics/room:1/messages?name=news",
+    ];
+
+    [Fact]
+    public async Task Every_endpoint_rejects_the_cookie_from_another_origin_and_the_log_names_it_once()
+    {
+        using var log = new RecordingLoggerProvider("PresenceTracker.SignalR.Cookies");
+        var app = await StartAsync(add: services => services.AddSingleton<ILoggerProvider>(log));
+        var (cookie, own) = (await SignInAsync(app), $"http://{app.Url.Host}");
+
+        foreach (var request in Requests)
+        {
+            foreach (var origin in (string[])[Other, "null", $"{own}:81", $"http://blog.{app.Url.Host}"])
+                Assert.True(await IsRejectedAsync(app, request, cookie, ("Origin", origin)), $"{request} from {origin}");
+            Assert.False(await IsRejectedAsync(app, request, cookie, ("Origin", own)), request);
+            Assert.False(await IsRejectedAsync(app, request, cookie), request);
+            Assert.False(await IsRejectedAsync(app, request, cookie: null, ("Origin", Other)), request);
+        }
+
+        Assert.Single(log.Entries, entry => entry.Level == LogLevel.Warning && entry.Text.Contains(Other, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_hub_that_does_not_declare_presence_accepts_another_origin_but_gives_it_no_presence()
+    {
+        var app = await StartAsync();
+        var cookie = await SignInAsync(app);
+
+        await (await ConnectAsync(app, "/circuit", cookie, origin: Other)).InvokeAsync("Open", "desk:other").InTime();
+        await OpenAsync(app, Tab.Circuit, cookie, "desk:own");
+
+        Assert.Equal(["desk:own"], app.Tracker.TopicsOf("ann"));
+    }
+
+    [Theory]
+    [InlineData("default", true)]
+    [InlineData("named", true)]
+    [InlineData("inline", true)]
+    [InlineData("endpoint", true)]
+    [InlineData("path base", true)]
+    [InlineData("sockets", true)]
+    [InlineData("unused", false)]
+    [InlineData("public", false)]
+    public async Task A_CORS_policy_with_credentials_allows_its_origins_however_it_is_applied(string setup, bool isAllowed)
+    {
+        var app = await StartAsync(add: Add, map: Map);
+        var cookie = await SignInAsync(app);
+        var prefix = setup switch
+        {
+            "endpoint" => "/cors",
+            "path base" => "/base",
+            _ => "",
+        };
+
+        foreach (var request in (string[])[$"POST {prefix}/hubs/presence/negotiate", $"GET {prefix}/socket/websocket"])
+        {
+            Assert.Equal(isAllowed, !await IsRejectedAsync(app, request, cookie, ("Origin", Site)));
+            Assert.True(await IsRejectedAsync(app, request, cookie, ("Origin", Other)));
+        }
+
+        static void Allow(CorsPolicyBuilder policy) => policy.WithOrigins(Site).WithMethods("GET", "POST").AllowCredentials();
+
+        void Add(IServiceCollection services)
+        {
+            services.AddCors(cors => cors.AddPolicy(setup is "default" or "unused" ? cors.DefaultPolicyName : "site", Allow));
+            if (setup == "sockets")
+                services.Configure<WebSocketOptions>(sockets => sockets.AllowedOrigins.Add(Site));
+        }
+
+        void Map(WebApplication web)
+        {
+            _ = setup switch
+            {
+                "default" or "endpoint" => web.UseCors(),
+                "named" => web.UseCors("site"),
+                "inline" => web.UseCors(Allow),
+                "public" => web.UseCors(policy => policy.SetIsOriginAllowed(_ => true)),
+                "path base" => web.UsePathBase("/base").UseRouting().UseCors("site"),
+                _ => web,
+            };
+            var group = web.MapGroup("/cors").RequireCors("site");
+            if (setup == "endpoint")
+                _ = (group.MapPresenceHub(), group.MapPresenceSocket());
+        }
+    }
+
+    [Theory]
+    [InlineData("Sec-Fetch-Site", "same-origin", true)]
+    [InlineData("Host", "chat.example", true)]
+    [InlineData("X-Forwarded-Host", "Chat.example:443, inner", true)]
+    [InlineData("Forwarded", "for=192.0.2.1;host=\"chat.example\";proto=https, host=inner", true)]
+    [InlineData("Sec-Fetch-Site", "same-site", false)]
+    [InlineData("X-Forwarded-Host", "www.chat.example", false)]
+    public async Task Behind_a_proxy_a_header_shows_that_a_page_is_our_own(string name, string value, bool isAllowed)
+    {
+        var app = await StartAsync();
+
+        Assert.Equal(isAllowed, !await IsRejectedAsync(app, Negotiate, await SignInAsync(app), ("Origin", Site), (name, value)));
+    }
+
+    /// <summary>Chromium sends no Sec-Fetch-Site with a WebSocket.</summary>
+    [Theory]
+    [InlineData(Negotiate, "Origin", Site, "empty", true)]
+    [InlineData("GET /page", "Referer", $"{Site}/tickets/1", "document", true)]
+    [InlineData("GET /page", "Referer", $"{Site}/theme.css", "image", false)]
+    public async Task Behind_a_proxy_without_headers_an_earlier_request_of_the_same_browser_shows_the_origin(
+        string earlier,
+        string name,
+        string value,
+        string destination,
+        bool isAllowed
+    )
+    {
+        var app = await StartAsync();
+        var (cookie, otherBrowser) = (await SignInAsync(app), await SignInAsync(app));
+
+        await SendAsync(app, earlier, cookie, SameOrigin, (name, value), ("Sec-Fetch-Dest", destination));
+
+        Assert.Equal(isAllowed, !await IsRejectedAsync(app, "GET /socket/websocket", cookie, ("Origin", Site)));
+        Assert.True(await IsRejectedAsync(app, "GET /socket/websocket", otherBrowser, ("Origin", Site)));
+    }
+
+    [Fact]
+    public async Task Behind_a_proxy_without_headers_every_server_accepts_the_origin_of_the_sign_in_form()
+    {
+        var (first, second) = (await StartAsync(), await StartAsync());
+
+        var signedIn = await SendAsync(first, "POST /in?user=ann", cookie: null, SameOrigin, ("Origin", Site));
+
+        await ConnectAsync(second, "/hubs/presence", CookieOf(signedIn), origin: Site);
+        Assert.True(await IsRejectedAsync(second, Negotiate, CookieOf(signedIn), ("Origin", Other)));
+    }
+
+    [Fact]
+    public async Task A_token_connects_from_any_origin_unless_it_comes_from_a_cookie()
+    {
+        var key = new SymmetricSecurityKey(new byte[32]);
+        var token = new JsonWebTokenHandler().CreateToken("""{"sub":"ann"}""", new SigningCredentials(key, SecurityAlgorithms.HmacSha256));
+        var app = await StartAsync(add: services =>
+            services
+                .Configure<CookieAuthenticationOptions>("Cookies", cookie => cookie.ForwardAuthenticate = "Bearer")
+                .AddAuthentication()
+                .AddJwtBearer(bearer =>
+                {
+                    bearer.TokenValidationParameters = new()
+                    {
+                        IssuerSigningKey = key,
+                        ValidateAudience = false,
+                        ValidateIssuer = false,
+                        RequireExpirationTime = false,
+                    };
+                    bearer.Events = new JwtBearerEvents { OnMessageReceived = ReadTokenAsync };
+                })
+        );
+
+        Assert.False(await IsRejectedAsync(app, $"{Negotiate}?access_token={token}", "theme=dark", ("Origin", Other)));
+        Assert.True(await IsRejectedAsync(app, $"{Negotiate}?access_token=invalid", $"jwt={token}", ("Origin", Other)));
+
+        static Task ReadTokenAsync(MessageReceivedContext context)
+        {
+            context.Token = context.Request.Cookies["jwt"] ?? context.Request.Query["access_token"];
+            return Task.CompletedTask;
+        }
+    }
+
+    private static async Task<bool> IsRejectedAsync(HubApp app, string request, string? cookie, params (string, string)[] headers)
+    {
+        using var response = await SendAsync(app, request, cookie, headers);
+        return response.StatusCode == HttpStatusCode.Forbidden
+            && (await response.Content.ReadAsStringAsync()).Contains("origin", StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,168 @@
+using System.Security.Claims;
+using Microsoft.AspNetCore.Authentication;
+using Microsoft.AspNetCore.Authentication.Cookies;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Options;
+
+namespace PresenceTracker.Tests.SignalR.Access;
+
+/// <summary>Access ends with the sign-in. The user signs in and out on one server, and has tabs on another.</summary>
+public sealed class SignInLifetimeTests : BrowserTestBase
+{
+    private const string Laptop = "desk:laptop";
+    private const string Phone = "desk:phone";
+
+    [Theory]
+    [MemberData(nameof(Tabs))]
+    public async Task A_sign_out_or_another_user_ends_only_the_tabs_of_that_browser(Tab tab)
+    {
+        var first = await StartAsync();
+        var second = await StartAsync(first);
+        var (laptop, shared) = (await SignInAsync(first), await SignInAsync(first));
+        var onLaptop = await OpenAsync(second, tab, laptop, Laptop);
+        var onShared = await OpenAsync(second, tab, shared, "desk:shared");
+        var onPhone = await OpenAsync(second, tab, await SignInAsync(first), Phone);
+
+        await SignOutAsync(first, laptop);
+        await EndsAsync(onLaptop);
+        Assert.True(onShared());
+        await SignInAsync(first, "bob", shared);
+        await EndsAsync(onShared);
+
+        await OpenAsync(second, tab, await SignInAsync(first), "desk:again");
+        Assert.True(onPhone());
+    }
+
+    [Theory]
+    [MemberData(nameof(Tabs))]
+    public async Task The_expiry_of_the_cookie_ends_a_tab(Tab tab)
+    {
+        var app = await StartAsync();
+        var hasAccess = await OpenAsync(app, tab, await SignInAsync(app), Laptop);
+
+        Time.Advance(Lifetime);
+
+        await EndsAsync(hasAccess);
+    }
+
+    [Theory]
+    [InlineData(Tab.OwnHub, false)]
+    [InlineData(Tab.Room, true)]
+    [InlineData(Tab.Circuit, false)]
+    public async Task A_tab_that_cannot_reconnect_lasts_as_long_as_the_renewed_cookie(Tab tab, bool signsInAgain)
+    {
+        var first = await StartAsync();
+        var second = await StartAsync(first);
+        var cookie = await SignInAsync(first);
+        var hasAccess = await OpenAsync(second, tab, cookie, Laptop);
+        var idle = await OpenAsync(second, tab, await SignInAsync(first), Phone);
+        Time.Advance(Lifetime * 0.75);
+        var announced = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        second.Tracker.Events.SignedOut += (_, _) => announced.TrySetResult();
+
+        CookieOf(await SendAsync(first, signsInAgain ? "POST /in?user=ann" : "GET /page", cookie));
+
+        await announced.Task.InTime();
+        Time.Advance(Lifetime * 0.75);
+        await EndsAsync(idle);
+        await second.Tracker.WaitForIdleAsync();
+        Assert.True(hasAccess());
+        Time.Advance(Lifetime * 0.25);
+        await EndsAsync(hasAccess);
+    }
+
+    [Fact]
+    public async Task A_tab_survives_a_second_sign_in_of_its_user_and_ends_with_the_sign_out()
+    {
+        var app = await StartAsync();
+        var cookie = await SignInAsync(app);
+        var tab = await ConnectAsync(app, "/hubs/presence", cookie);
+
+        cookie = await SignInAsync(app, "ann", cookie);
+        await tab.InvokeCoreAsync("Join", [Laptop, null, null]).InTime();
+        await SignOutAsync(app, cookie);
+
+        await EndsAsync(() => app.Tracker.IsOnline("ann"));
+    }
+
+    [Fact]
+    public async Task An_own_hub_keeps_its_connection_without_presence_and_a_kick_still_closes_it()
+    {
+        var app = await StartAsync();
+        var cookie = await SignInAsync(app);
+        var tab = await ConnectAsync(app, "/own", cookie);
+        await tab.InvokeAsync("Enter", Laptop, "here").InTime();
+
+        await SignOutAsync(app, cookie);
+
+        await EndsAsync(() => app.Tracker.IsOnline("ann"));
+        foreach (var connection in new[] { tab, await ConnectAsync(app, "/own", cookie) })
+        {
+            await connection.InvokeAsync("Echo", "open").InTime();
+            var rejected = await Assert.ThrowsAsync<HubException>(() => connection.InvokeAsync("Enter", Laptop, "here").InTime());
+            Assert.Contains("signed out", rejected.Message, StringComparison.Ordinal);
+        }
+
+        Assert.False(app.Tracker.IsOnline("ann"));
+        await app.Tracker.DisconnectAsync("ann");
+        await EndsAsync(() => tab.State == HubConnectionState.Connected);
+    }
+
+    [Theory]
+    [InlineData("POST /hubs/presence/negotiate")]
+    [InlineData("POST /mapped/negotiate")]
+    [InlineData("GET /api/topics/desk:laptop/events")]
+    public async Task The_cookie_of_an_ended_sign_in_is_neither_accepted_nor_renewed(string request)
+    {
+        var app = await StartAsync();
+        var cookie = await SignInAsync(app);
+
+        await SignOutAsync(app, cookie);
+
+        Time.Advance(Lifetime * 0.75);
+        Assert.Equal(HttpStatusCode.Unauthorized, (await SendAsync(app, request, cookie)).StatusCode);
+        Assert.False((await SendAsync(app, "GET /page", cookie)).Headers.Contains("Set-Cookie"));
+    }
+
+    [Fact]
+    public async Task A_sign_out_and_a_sign_in_with_the_same_properties_in_one_request_give_a_valid_cookie()
+    {
+        var app = await StartAsync(map: web => web.MapPost("/refresh", async context =>
+            {
+                var current = await context.AuthenticateAsync();
+                await context.SignOutAsync();
+                await context.SignInAsync(current.Principal!, current.Properties);
+            }));
+        var cookie = await SignInAsync(app);
+        var hasAccess = await OpenAsync(app, Tab.Hub, cookie, Laptop);
+
+        var response = await SendAsync(app, "POST /refresh", cookie);
+
+        await EndsAsync(hasAccess);
+        await OpenAsync(app, Tab.Hub, response.Headers.GetValues("Set-Cookie").Last().Split(';')[0], Phone);
+    }
+
+    [Fact]
+    public async Task A_cookie_that_was_issued_without_presence_keeps_its_identity_through_a_renewal()
+    {
+        var app = await StartAsync();
+        var options = app.Services.GetRequiredService<IOptionsMonitor<CookieAuthenticationOptions>>().Get("Cookies");
+        var (laptop, phone) = (Issue(), Issue());
+        var (onLaptop, onPhone) = (await OpenAsync(app, Tab.Hub, laptop, Laptop), await OpenAsync(app, Tab.Hub, phone, Phone));
+        Time.Advance(Lifetime * 0.75);
+
+        await SignOutAsync(app, CookieOf(await SendAsync(app, "GET /page", laptop)));
+
+        await EndsAsync(onLaptop);
+        Assert.True(onPhone());
+
+        string Issue()
+        {
+            var ann = new ClaimsPrincipal(new ClaimsIdentity([new(ClaimTypes.NameIdentifier, "ann")], "password"));
+            var times = new AuthenticationProperties { IssuedUtc = Time.GetUtcNow(), ExpiresUtc = Time.GetUtcNow() + Lifetime };
+            return $"{options.Cookie.Name}={options.TicketDataFormat.Protect(new(ann, times, "Cookies"))}";
+        }
+    }
+
+    private static Task EndsAsync(Func<bool> hasAccess) => Expect.UntilAsync(() => !hasAccess(), "the tab to lose access");
+}
