@@ -89,7 +89,7 @@ internal sealed class LeaseClockSimulation
 
     private void Join(List<SimulatedNode> newcomers)
     {
-        // A member that is paused makes one step for two of the others.
+        // A member that is paused steps late, and by other amounts than the rest.
         if (_members.Count > 1 && _prng.Chance(0.3))
         {
             var paused = _prng.Pick(_members);

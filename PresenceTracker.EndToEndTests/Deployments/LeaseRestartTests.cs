@@ -13,6 +13,27 @@ public sealed class LeaseRestartTests(ITestOutputHelper output)
         await LeasedUsers.AssertStayListedDuringRestartsAsync(cluster);
     }
 
+    [Fact]
+    public async Task A_Host_with_a_thousand_leases_stops_within_10_s_and_loses_none()
+    {
+        const int Leases = 1_000;
+        await using var cluster = await HostCluster.StartAsync(2);
+        var (stopping, staying) = (cluster.Hosts[0], cluster.Hosts[1]);
+        await Parallel.ForAsync(0, Leases, async (user, _) => await stopping.PutAsync("room", $"user{user}", "10m"));
+
+        var began = Stopwatch.GetTimestamp();
+        stopping.Terminate();
+        await stopping.AssertCleanExitAsync();
+        var took = Stopwatch.GetElapsedTime(began);
+
+        Figures.Print(output, $"A Host with {Leases} leases stopped after {took.TotalSeconds:f1} s.");
+        Assert.InRange(took, TimeSpan.Zero, TimeSpan.FromSeconds(10));
+        await Eventually.HoldsAsync("the Host to have left", Expect.WaitTimeout, async () =>
+            (await staying.NodeStatesAsync()).GetValueOrDefault(stopping.NodeAddress)
+        );
+        Assert.Equal((Leases, Leases), await staying.CountAsync("room"));
+    }
+
     [ProgramFact("python3", "python3")]
     public async Task The_guides_receiver_shows_no_device_offline_although_it_needs_a_second_per_request()
     {

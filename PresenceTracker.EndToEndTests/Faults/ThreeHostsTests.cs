@@ -24,7 +24,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
     }
 
     [Fact]
-    public async Task SIGTERM_ends_the_leases_of_a_Host_despite_open_connections()
+    public async Task SIGTERM_hands_the_leases_of_a_Host_over_despite_open_connections()
     {
         var (a, b, c) = await hosts.ReadyAsync();
         var hubRoom = hosts.NewRoom();
@@ -38,26 +38,21 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
 
         var began = Stopwatch.GetTimestamp();
         b.Terminate();
-        await HostCluster.WaitForKeysAsync([a, c], _room);
-        var gone = Stopwatch.GetElapsedTime(began);
         var exitCode = await b.ExitedAsync();
         var ended = Stopwatch.GetElapsedTime(began);
 
-        Figures.Print(
-            output,
-            $"SIGTERM of a Host with a stream and a hub connection open: leases gone elsewhere after {gone.TotalMilliseconds:F0} "
-                + $"ms, ended after {ended.TotalSeconds:F1} s"
-        );
+        Figures.Print(output, $"SIGTERM of a Host with a stream and a hub connection open: ended after {ended.TotalSeconds:F1} s");
 
-        // The leases ended because the Host left, and not because failure detection marked it down.
+        // The Host has left, so failure detection has not marked it down.
         Assert.NotEqual("down", (await a.NodeStatesAsync()).GetValueOrDefault(b.NodeAddress));
         Assert.True(ended <= TimeSpan.FromSeconds(10), $"the process had ended after {ended}");
         Assert.True(exitCode == 0, $"exit code {exitCode}\n{b.Log}");
         await onB.Ended.InTime();
         await hubOfB.ClosedAsync();
 
-        // The presences of connections stay for the leave grace.
+        // The presences of connections stay for the leave grace, and the lease for longer.
         await HostCluster.WaitForKeysAsync([a, c], hubRoom);
+        await HostCluster.WaitForKeysAsync([a, c], _room, "bob");
     }
 
     /// <summary>A pause of 2 s causes no leave. Longer pauses may, but all presences return afterwards.</summary>

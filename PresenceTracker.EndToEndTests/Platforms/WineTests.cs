@@ -29,7 +29,7 @@ public sealed class WineTests(Wine wine, ITestOutputHelper output) : IClassFixtu
         Assert.Equal(["ann", "bob"], (await HostProcess.StateAsync(_http, Room)).Select(entry => entry.Key).Order());
 
         await InterruptAsync(windows);
-        await HostCluster.WaitForKeysAsync([linux], Room, "ann");
+        await HostCluster.WaitForKeysAsync([linux], Room, "ann", "bob");
         Assert.DoesNotContain("down", (await linux.NodeStatesAsync()).Values);
     }
 

@@ -10,7 +10,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     private const string Room = "room:1";
     private const string Lease = "10m";
 
-    // A key whose lease is always renewed through the Host that is replaced next.
+    // A key whose lease is never renewed, and so must be handed over.
     private const string LeasedKey = "alice";
 
     /// <summary>No user is reported as having left, and backends renew and end their leases through Hosts of either release.</summary>
@@ -24,7 +24,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         // so it allows for a slow machine with a longer leave grace. The long form keeps the default.
         var grace = LongTests.AreOn ? "" : ", leave-grace = 6 s";
         await File.WriteAllTextAsync(older.PathOf("node.conf"), $"presence {{ overlay.full-mesh-limit = 2{grace} }}");
-        await using var cluster = await HostCluster.StartAsync(3, older, "--config", older.PathOf("node.conf"));
+        await using var cluster = await HostCluster.StartAsync(3, older, "--lease-handover", "--config", older.PathOf("node.conf"));
         await cluster.Hosts[0].PutAsync(Room, LeasedKey, Lease);
         await using var balancer = new Balancer(cluster.Hosts.Select(host => host.Url));
         await using var crowd = await DotnetCrowd.OpenAsync(balancer.Url, Users);
@@ -34,8 +34,6 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             for (var replaced = 0; replaced < cluster.Hosts.Count; replaced++)
             {
                 await cluster.ReplaceAsync(cluster.Hosts[replaced], program);
-                await HostCluster.WaitForKeysAsync(cluster.Hosts, Room);
-                await cluster.Hosts[(replaced + 1) % cluster.Hosts.Count].PutAsync(Room, LeasedKey, Lease);
                 await AssertLeasesWorkAcrossHostsAsync(cluster);
             }
 

@@ -9,9 +9,6 @@ namespace PresenceTracker.Protocol.Time;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MonotonicTime(long Ticks) : IComparable<MonotonicTime>
 {
-    /// <summary>After every reading, so as a limit it means none.</summary>
-    internal static MonotonicTime Never => new(long.MaxValue);
-
     public static MonotonicTime operator +(MonotonicTime time, TimeSpan span) => new(time.Ticks + span.Ticks);
 
     public static TimeSpan operator -(MonotonicTime later, MonotonicTime earlier) => new(later.Ticks - earlier.Ticks);
@@ -29,6 +26,4 @@ public readonly record struct MonotonicTime(long Ticks) : IComparable<MonotonicT
     public override string ToString() => TimeSpan.FromTicks(Ticks).ToString("c");
 
     internal static MonotonicTime Min(MonotonicTime left, MonotonicTime right) => left < right ? left : right;
-
-    internal static MonotonicTime Max(MonotonicTime left, MonotonicTime right) => left > right ? left : right;
 }

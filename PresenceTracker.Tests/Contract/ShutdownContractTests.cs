@@ -79,6 +79,8 @@ public sealed class ShutdownContractTests : VirtualNodesTest
             services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(service));
             services.Configure<HostOptions>(host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan);
             services.Configure<PresenceHubOptions>(hub => hub.DrainTimeout = Seconds(5));
+
+            // A handover would shift the phases. LeaseHandoverTests has the writes to leases that have moved.
             services.Configure<PresenceTrackerOptions>(node => node.LeaseHandover = false);
             if (peer is not null)
                 services.Configure<PresenceTrackerOptions>(node => node.Seeds.Add(peer.Self.Address));
