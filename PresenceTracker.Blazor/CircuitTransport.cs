@@ -11,9 +11,6 @@ namespace PresenceTracker.Blazor;
 /// </summary>
 internal sealed class CircuitTransport(CircuitPresence page, TopicFeeds feeds, ILoggerFactory loggers) : IHubTransport
 {
-    // Applications filter their logs by this released name.
-    private const string LogCategory = "PresenceTracker.Blazor.CircuitViewTransport";
-
     private readonly Dictionary<string, Action<JsonElement[]>> _handlers = [];
 
     // Another user's join or a moderator's ban can cause a call or a render. Those must see the page's own culture and ambient state.
@@ -69,7 +66,7 @@ internal sealed class CircuitTransport(CircuitPresence page, TopicFeeds feeds, I
     private async Task<CircuitConnection> OpenAsync(CancellationToken disconnected)
     {
         await page.Client.ReadUserAsync();
-        var connection = new CircuitConnection(page, feeds, Raise, loggers.CreateLogger(LogCategory));
+        var connection = new CircuitConnection(page, feeds, Raise, loggers.CreateLogger<CircuitTransport>());
         disconnected.Register(connection.Abort);
         return connection;
     }

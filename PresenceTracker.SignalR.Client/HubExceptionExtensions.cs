@@ -16,7 +16,7 @@ public static class HubExceptionExtensions
 
     /// <summary>Returns the stable error code. Compare it with <see cref="PresenceErrorCodes"/> instead of reading the message.</summary>
     /// <param name="exception">Thrown or reported by this client, or thrown by your own call to the hub.</param>
-    /// <returns>The code. It can be null if the server is older than 0.3, or your own hub method threw the exception.</returns>
+    /// <returns>The code. It can be null if your own hub method or filter threw the exception.</returns>
     public static string? GetErrorCode(this HubException exception) =>
         exception.HasExplicitCode() ? exception.Data[CodeKey] as string : Parse(exception.Message).Code;
 
@@ -46,14 +46,6 @@ public static class HubExceptionExtensions
     internal static HubException FromNotice(JsonElement notice) =>
         new HubException(notice.GetProperty("reason").GetString()).WithCode(notice.GetProperty("code").GetString());
 
-    /// <summary>Whether a 0.1 server reports that it is stopping or has lost a shard. Later servers close the connection instead.</summary>
-    internal static bool IsNodeFailure(this HubException failed) =>
-        failed.GetErrorCode() is null
-        && (
-            failed.Message.Contains("the presence tracker has stopped", StringComparison.Ordinal)
-            || failed.Message.Contains("it is down after repeated crashes", StringComparison.Ordinal)
-        );
-
     /// <summary>Whether the hub has no such method. This error comes from SignalR, which sends no code.</summary>
     internal static bool IsMissingMethod(this HubException failed) =>
         failed.Message.EndsWith("Method does not exist.", StringComparison.Ordinal);
@@ -66,15 +58,7 @@ public static class HubExceptionExtensions
             thrown.Groups[1].Length > 0 ? thrown.Groups[1].Value
             : text.StartsWith("Failed to invoke", StringComparison.Ordinal) ? PresenceErrorCodes.InvalidRequest
             : message.StartsWith("An unexpected error occurred", StringComparison.Ordinal) ? PresenceErrorCodes.InternalError
-            : InferCode(message);
+            : null;
         return (code, message);
     }
-
-    // Servers before 0.3, and an application's own HubException, send no code.
-    private static string? InferCode(string message) =>
-        message.StartsWith("banned ", StringComparison.Ordinal) ? PresenceErrorCodes.Banned
-        : message.Contains("'key' is null: give one, or sign in", StringComparison.Ordinal) ? PresenceErrorCodes.Unauthenticated
-        : message.Contains(" of this node stays down", StringComparison.Ordinal) ? PresenceErrorCodes.Unavailable
-        : message.Contains("(option: ", StringComparison.Ordinal) ? PresenceErrorCodes.LimitExceeded
-        : null;
 }

@@ -17,7 +17,7 @@ public sealed record PresencePageQuery
 
     /// <summary>
     /// Selects the first 100 users in whose <c>SortBy</c> field each word of this text begins a word, ignoring case and accents. For
-    /// example, "doe j" finds Jane Doe. At most 256 characters. Null or blank selects all. Needs a server of version 0.6 or later.
+    /// example, "doe j" finds Jane Doe. At most 256 characters. Null or blank selects all.
     /// </summary>
     public string? Search { get; init; }
 

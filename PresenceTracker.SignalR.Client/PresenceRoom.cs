@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
 using PresenceTracker.SignalR.Client.Connections;
@@ -80,14 +79,6 @@ public sealed class PresenceRoom
         remove => Loop.Post(() => _messageReceived -= value);
     }
 
-    /// <summary>The former name of <see cref="MessageReceived"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public event Action<RoomMessage>? Said
-    {
-        add => MessageReceived += value;
-        remove => MessageReceived -= value;
-    }
-
     /// <summary>
     /// For a UI component, which has no join to await: raised when messages begin to arrive, unless <see cref="MessagesMissed"/> is.
     /// </summary>
@@ -102,8 +93,8 @@ public sealed class PresenceRoom
     /// </summary>
     public ImmutableSortedDictionary<string, ListedKey> Keys => _state.Keys;
 
-    /// <summary>The number of keys (users) in the topic. It is also available if you join or watch with <c>countOnly: true</c>.</summary>
-    public int Count => _state.Count;
+    /// <summary>The number of keys (users) in the topic.</summary>
+    public int Count => _state.Keys.Count;
 
     /// <summary>Whether the room is up to date, waiting, rejected or left.</summary>
     public PresenceSubscriptionStatus Status => Loop.Read(() => _status.Status);
@@ -129,18 +120,14 @@ public sealed class PresenceRoom
     /// </summary>
     /// <param name="key">Null to use the id of the authenticated user.</param>
     /// <param name="meta">Serialized to a JSON object. Null is an empty object.</param>
-    /// <param name="countOnly">
-    /// Receive only <see cref="Count"/> instead of the list. <see cref="Changed"/> is then raised with an empty array, by default at most
-    /// once per second. It requires permission to list the topic. Prefer <c>TrackAsync</c> with <c>PresenceHubClient.WatchCounts</c>.
-    /// </param>
     /// <param name="cancellationToken">Stops waiting and leaves the topic.</param>
     /// <exception cref="HubException">The server rejected the call. See <c>GetErrorCode</c>.</exception>
     /// <exception cref="InvalidOperationException">This room is already joined or watched, or a second room tries to join.</exception>
     /// <exception cref="OperationCanceledException">
     /// The call was cancelled, the room was left or the client was disposed before the server responded.
     /// </exception>
-    public Task JoinAsync(string? key = null, object? meta = null, bool countOnly = false, CancellationToken cancellationToken = default) =>
-        SubscribeAsync(() => new(_reconciler, this, countOnly ? Feed.Count : Feed.List, key, Json.WriteMeta(meta)), cancellationToken);
+    public Task JoinAsync(string? key = null, object? meta = null, CancellationToken cancellationToken = default) =>
+        SubscribeAsync(() => new(_reconciler, this, Feed.List, key, Json.WriteMeta(meta)), cancellationToken);
 
     /// <summary>
     /// Joins the topic without receiving its list, so <see cref="Keys"/> and <see cref="Count"/> stay empty. Updates, messages and
@@ -152,8 +139,8 @@ public sealed class PresenceRoom
 
     /// <summary>Subscribes to the topic's list of users without appearing in it. Otherwise the same as <see cref="JoinAsync"/>.</summary>
     /// <inheritdoc cref="JoinAsync"/>
-    public Task WatchAsync(bool countOnly = false, CancellationToken cancellationToken = default) =>
-        SubscribeAsync(() => new(_reconciler, this, countOnly ? Feed.Count : Feed.List), cancellationToken);
+    public Task WatchAsync(CancellationToken cancellationToken = default) =>
+        SubscribeAsync(() => new(_reconciler, this, Feed.List), cancellationToken);
 
     /// <summary>
     /// Replaces this client's meta. If the client is disconnected, waits and rejoins with the new meta. Of several updates made while one
@@ -198,7 +185,7 @@ public sealed class PresenceRoom
     /// <summary>Receives messages for a UI component that wants neither a presence nor the list. Errors are retried.</summary>
     internal void ListenWithoutJoining() => Loop.Post(() => AddRequest(new(_reconciler, this, Feed.None) { IsFromComponent = true }));
 
-    // Called on every render of a UI component. Another key, feed (list, count or neither) or watchOnly replaces the request, and another
+    // Called on every render of a UI component. Another key, feed (the list or nothing) or watchOnly replaces the request, and another
     // meta updates it. Several components can share a presence. Errors are retried, and appear only in Status and Error.
     internal void SetDesiredState(string? key, object? meta, bool watchOnly, Feed feed = Feed.List)
     {

@@ -8,26 +8,10 @@ public sealed partial class Tracker
     /// </summary>
     /// <remarks>
     /// <para>All nodes converge on the same time, which comes from the clock of the user's node. They remember at least the last 100,000
-    /// keys that left, in memory. This method never waits for a store; use <c>LastSeenAsync</c> to find older times there.</para>
+    /// keys that left, in memory. Other keys are read from the store, after earlier lookups. If the store fails, or leaves a query
+    /// unanswered for 5 seconds, such a key is reported as unknown.</para>
     /// <para>After a timeout, this is the last sign of life: a connection's last message, a lease's last renewal, or the time at which the
     /// user's node stopped responding. The leave grace is not included.</para>
-    /// </remarks>
-    public DateTimeOffset? LastSeen(string key) => FindLastSeen(key, stored: 0, Clock.GetUtcNow());
-
-    /// <summary>
-    /// Returns how long ago a key was last present in any topic. Returns zero if the key is online, and null if there is no record of it.
-    /// Prefer <c>LastSeenAsync</c>, which also reads the store.
-    /// </summary>
-    /// <inheritdoc cref="LastSeen"/>
-    public TimeSpan? GoneFor(string key) =>
-        IsOnline(key) ? TimeSpan.Zero
-        : LastSeen(key) is { } seen ? Clock.GetUtcNow() - seen
-        : null;
-
-    /// <summary>Like <see cref="LastSeen"/>, but reads the store if the key is not in memory.</summary>
-    /// <remarks>
-    /// The call waits for earlier lookups. If the store fails, or leaves a query unanswered for 5 seconds, a key that is not in memory is
-    /// reported as unknown.
     /// </remarks>
     public async Task<DateTimeOffset?> LastSeenAsync(string key, CancellationToken cancellationToken = default) =>
         (await LastSeenAsync([key], cancellationToken).ConfigureAwait(false))[key];
@@ -55,6 +39,9 @@ public sealed partial class Tracker
         if (_runtime.Store is { } store && await store.FlushLastSeenAsync(cancellationToken).ConfigureAwait(false) is { } failure)
             throw new NotStoredException(NotStored, failure);
     }
+
+    /// <summary>Like <c>LastSeenAsync</c>, but reads only memory.</summary>
+    internal DateTimeOffset? LastSeen(string key) => FindLastSeen(key, stored: 0, Clock.GetUtcNow());
 
     /// <summary>Returns the whole seconds since each key was last seen, as clients receive them.</summary>
     internal Task<IReadOnlyDictionary<string, long?>> SecondsSinceSeenAsync(

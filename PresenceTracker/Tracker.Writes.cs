@@ -278,7 +278,7 @@ public sealed partial class Tracker
     public void ConnectionLost(string connectionId) => ConnectionTimedOut(connectionId, TimeSpan.Zero);
 
     /// <summary>
-    /// Like <see cref="ConnectionLost"/>, for a client that stopped responding some time ago. <see cref="LastSeen"/> then returns the time
+    /// Like <see cref="ConnectionLost"/>, for a client that stopped responding some time ago. <c>LastSeenAsync</c> then returns the time
     /// of its last sign of life. The leave grace still starts now.
     /// </summary>
     /// <param name="connectionId">The id that was passed to <see cref="Owner.Connection"/>.</param>

@@ -19,7 +19,6 @@ internal sealed class ScenarioRunner(ImmutableArray<Scenario> all, FileInfo? jso
             return [.. all];
 
         var names = only.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .Select(ScenarioCatalog.ResolveAlias)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
         string[] available = [.. all.SelectMany(NamesOf).Distinct()];
         return names.Except(available, StringComparer.OrdinalIgnoreCase).FirstOrDefault() is { } unknown

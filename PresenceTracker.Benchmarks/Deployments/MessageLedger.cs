@@ -18,8 +18,7 @@ internal sealed class MessageLedger(HttpClient http)
         var (room, received, noticesAt) = (new PresenceRoom(client, Topic), new List<int>(), new List<int>());
         _listeners.Add((received, noticesAt));
 
-        // The former name of MessageReceived, so that --against can build this file with release 0.7.
-        room.Said += message => Add(received, int.Parse(message.Name));
+        room.MessageReceived += message => Add(received, int.Parse(message.Name));
         room.MessagesMissed += _ => Add(noticesAt, _published);
         _ = room.WatchAsync();
     }

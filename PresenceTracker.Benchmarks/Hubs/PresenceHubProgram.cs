@@ -47,10 +47,8 @@ internal static class PresenceHubProgram
         if (kind == OursWithViews)
             ViewServerSetup.AddServices(builder.Services);
         var signalR = builder.Services.AddSignalR().AddPresence();
-#if ROOMS
         if (kind == OursWithRooms)
             RoomsHub.AddTo(signalR);
-#endif
         if (kind == OursWithOnlineList)
         {
             signalR.AddPresenceBackplane();
@@ -63,10 +61,8 @@ internal static class PresenceHubProgram
         }
 
         await using var app = builder.Build();
-#if ROOMS
         if (kind == OursWithRooms)
             app.MapHub<RoomsHub>(RoomsPath);
-#endif
         if (kind != OursWithRooms)
             app.MapPresenceHub(RoomsPath);
         MapPages(app);

@@ -1,4 +1,3 @@
-#if ROOMS
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -28,4 +27,3 @@ internal sealed class RoomsHub(HubRooms<RoomsHub.Value> rooms) : Hub
 
     internal sealed record Value(string V);
 }
-#endif

@@ -9,30 +9,6 @@ internal static class ScenarioCatalog
     private const int Kills = 30;
     private const int FewKills = 5;
 
-    // Releases up to 0.3 identified these benchmarks by number.
-    private static readonly Dictionary<string, string> Aliases = new(StringComparer.OrdinalIgnoreCase)
-    {
-        ["W1"] = "track",
-        ["W2"] = "list",
-        ["W3"] = "lookup",
-        ["W4"] = "memory",
-        ["W5"] = "latency",
-        ["W6"] = "sustained",
-        ["W7"] = "merge",
-        ["W8"] = "sync",
-        ["W9"] = "detection",
-        ["W10"] = "traffic",
-        ["W14"] = "backplane",
-        ["W15"] = "flood",
-        ["W16"] = "delivery",
-        ["W17"] = "fan-out",
-        ["W18"] = "mass-join",
-        ["W19"] = "reconnect",
-        ["W20"] = "bulk",
-    };
-
-    public static string ResolveAlias(string name) => Aliases.GetValueOrDefault(name, name);
-
     /// <param name="isLong">Whether to run the full number of repetitions.</param>
     /// <param name="isBrief">Whether this is one of the many runs of a comparison with another commit.</param>
     /// <param name="withPeers">Whether to measure the slow alternatives too.</param>

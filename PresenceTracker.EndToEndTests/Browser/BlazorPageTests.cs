@@ -57,7 +57,7 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
 
         // A user who is kicked through another server sees the reason, and rejoins after a reload.
         await using var moderator = await HubApp.StartAsync($"presence.seeds = [\"{node}\"]", add: WebServer.UseDefaultForwardingTimeout);
-        await moderator.Presence.DisconnectAsync("bob", "please read the rules");
+        await moderator.Tracker.DisconnectAsync("bob", "please read the rules");
         await Expect(bob.Locator(".presence-removed")).ToHaveTextAsync("please read the rules");
         await Expect(Row(ann, "bob")).ToHaveCountAsync(0);
         await bob.ReloadAsync();

@@ -36,7 +36,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         await HasTextAsync(page, "users", "ann here");
 
         _authorizer.ThrowsOnJoin = true;
-        await _app.Presence.DisconnectAsync("ann");
+        await _app.Tracker.DisconnectAsync("ann");
         await ShowAsync(page, new { status = "busy" });
         await HasTextAsync(page, "users", "InternalError");
         _authorizer.ThrowsOnJoin = false;
@@ -150,7 +150,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         await HasTextAsync(page, "friends", "bob cat");
 
         _authorizer.HiddenKey = "bob";
-        await _app.Presence.ReauthorizeAsync("ann");
+        await _app.Tracker.ReauthorizeAsync("ann");
         await HasTextAsync(page, "friends", "cat");
         await HasTextAsync(page, "friends-status", "retrying");
 
@@ -187,7 +187,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
 
         await ShowAsync(bob, new { shown = "Connection" });
         await HasTextAsync(ann, "seen", "known");
-        await _app.Presence.DisconnectAsync("ann");
+        await _app.Tracker.DisconnectAsync("ann");
         await HasTextAsync(ann, "chat", "bob: hello, gap");
         await HasTextAsync(ann, "connection", "connected");
 

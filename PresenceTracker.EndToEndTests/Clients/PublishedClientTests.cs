@@ -27,7 +27,7 @@ public sealed class PublishedClientTests
             var room = new PresenceRoom(client, "match");
             var message = new TaskCompletionSource<RoomMessage>();
             var friend = new TaskCompletionSource<string>();
-            room.Said += message.SetResult;
+            room.MessageReceived += message.SetResult;
             client.Friends.Changed += (key, _) => friend.TrySetResult(key);
             client.Friends.Add(name, "carol", "dave");
             client.Friends.Remove("carol", "dave");

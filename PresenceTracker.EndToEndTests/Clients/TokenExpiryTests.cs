@@ -23,7 +23,7 @@ public sealed class TokenExpiryTests : WebServerTest
         };
         var room = new PresenceRoom(client, Room);
         var messages = Channel.CreateUnbounded<string>();
-        room.Said += message => messages.Writer.TryWrite(message.Name);
+        room.MessageReceived += message => messages.Writer.TryWrite(message.Name);
         client.Friends.Add("ann");
         client.Start();
         await room.JoinAsync().InTime();

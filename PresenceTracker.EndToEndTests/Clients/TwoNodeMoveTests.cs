@@ -16,7 +16,7 @@ public sealed class TwoNodeMoveTests() : HubTest(count: 2, usesSockets: true)
             await using var client = new PresenceHubClient(url, options: new() { Logger = log.CreateLogger("client") });
             var room = new PresenceRoom(client, Room);
             var (messages, problems) = (new ConcurrentQueue<RoomMessage>(), new ConcurrentQueue<object?>());
-            room.Said += messages.Enqueue;
+            room.MessageReceived += messages.Enqueue;
             room.MessagesMissed += problems.Enqueue;
             client.Disconnected += problems.Enqueue;
             client.Start();

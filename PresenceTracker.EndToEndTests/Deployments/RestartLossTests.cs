@@ -50,7 +50,7 @@ public sealed class RestartLossTests
         await cluster.ReadyAsync();
         await using var client = new PresenceHubClient(staying.Hub.ToString());
         var (room, events) = (new PresenceRoom(client, Room), new ConcurrentQueue<string>());
-        room.Said += message => events.Enqueue(message.Name);
+        room.MessageReceived += message => events.Enqueue(message.Name);
         room.MessagesMissed += _ => events.Enqueue("missed");
         client.Start();
         await room.JoinAsync("ann").InTime();

@@ -71,7 +71,7 @@ public sealed class RollingRestartTests(ThreeHosts hosts, ITestOutputHelper outp
         {
             _client = new PresenceHubClient($"{url}hubs/presence");
             var room = new PresenceRoom(_client, topic);
-            room.Said += message => Received.Enqueue(message.Name);
+            room.MessageReceived += message => Received.Enqueue(message.Name);
             _client.Start();
             Watching = room.WatchAsync();
         }

@@ -48,7 +48,7 @@ public sealed class RedisDeploymentTests(ITestOutputHelper output)
             foreach (var (index, client) in clients.Index())
             {
                 var room = new PresenceRoom(client, "room");
-                room.Said += _ => { };
+                room.MessageReceived += _ => { };
                 room.MessagesMissed += _ => Interlocked.Increment(ref notices[index]);
                 client.Start();
                 await room.JoinAsync($"user {index}").InTime();

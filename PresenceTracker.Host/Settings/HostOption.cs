@@ -134,8 +134,6 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
         [new("hub.close-on-authentication-expiration", "on/off", "on")] = "Whether connections close when their authentication expires",
         [new("hub.renew-tokens-in-place", "on/off", "on")] =
             "Whether hub clients can replace their token without reconnecting. In your own application, the default is off",
-        [new("hub.allow-concurrent-hub-code", null, Off)] =
-            "Let an application's hub filters and overrides run concurrently for different topics",
         [new("hub.wrap-socket-payloads", null, Off)] =
             "Send Phoenix and Supabase clients a payload that is not an object as the `value` of an object",
         [new("hub.withhold-hidden-messages", null, Off)] =
@@ -144,8 +142,6 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
             "Additional names of messages of which a slow client receives only the latest from each sender",
         [new("hub.compress-websockets", null, Off)] = "Compress WebSockets for clients that support it, which costs CPU time and memory",
         [new("hub.drain-timeout", "TIME", "20 s")] = "Maximum time for moving clients to other nodes at shutdown",
-        [new("hub.enricher-timeout", "TIME", "500 ms")] = "Maximum time that clients wait for the enricher",
-        [new("hub.enricher-cache-time", "TIME", "30 s")] = "Time to cache the enricher's results",
     };
 
     public static IReadOnlyList<HostOption> All { get; } = [.. Descriptions.Keys, .. ReferenceSetting.All.Select(OfTracker)];

@@ -151,7 +151,7 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
         // The authentication scheme applies all of the Host's rules for tokens.
         hub.RenewTokensInPlace = true;
         hub.DrainTimeout = TimeSpan.FromSeconds(20);
-        reader.SetProperties(hub, keyOf: property => HostOption.Find(HostOption.HubPrefix + property)!.Name);
+        reader.SetProperties(hub, keyOf: property => HostOption.Find(HostOption.HubPrefix + property)?.Name);
     }
 
     private static PresenceTrackerOptions ReadNode(SettingsReader reader, List<string> errors)

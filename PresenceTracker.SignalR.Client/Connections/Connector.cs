@@ -89,9 +89,6 @@ internal sealed class Connector
     /// <summary>Changes with each move.</summary>
     public IHubTransport Transport { get; private set; }
 
-    /// <summary>Whether a move has opened its connection. Ignore notices then: before 0.5, servers take it for a rival login.</summary>
-    public bool HasSuccessor { get; set; }
-
     public HubSession? Session { get; private set; }
 
     public PresenceConnectionStatus Status { get; private set; }
@@ -151,14 +148,14 @@ internal sealed class Connector
     /// <summary>Continues on another open connection. The caller disposes the previous transport.</summary>
     public void SwitchTo(IHubTransport next, Task<Exception?> closed)
     {
-        (Transport, HasSuccessor, _failures) = (next, false, 0);
+        (Transport, _failures) = (next, 0);
         _notices.BeginConnection();
         EndSession(cause: null);
         BeginSession(closed);
     }
 
-    // Called after a join. A server before 0.5 sends no presence_login, so forget the place. With an outdated one, the client's own
-    // connections would count as two logins, and one would close the other.
+    // Called after a join. A server that does not limit logins sends no presence_login, so forget the place. With an outdated one, the
+    // client's own connections would count as two logins, and one would close the other.
     public void OnJoined()
     {
         if (_loginTransport != Transport)
@@ -216,7 +213,7 @@ internal sealed class Connector
 
     private void OnClosingNotice(IHubTransport source, HubException notice)
     {
-        if (source != Transport || HasSuccessor)
+        if (source != Transport)
             return;
 
         _notices.Add(notice);
@@ -307,8 +304,8 @@ internal sealed class Connector
                 OnClosed(closed.Result, EndSession(closed.Result), _run.Token);
         });
 
-        // Without these calls, the server closes the connection instead of sending a notice, and a slow topic delays the others. Older
-        // servers ignore them.
+        // Without these calls, the server closes the connection instead of sending a notice, and a slow topic delays the others. An
+        // application's own hub may lack them.
         var enabling = Task.WhenAll(Transport.EnableAsync("EnablePresenceNotices"), Transport.EnableAsync("EnableConcurrentPresenceCalls"));
         _loop.When(enabling, session.DropIfFailed);
         SessionStarted?.Invoke();

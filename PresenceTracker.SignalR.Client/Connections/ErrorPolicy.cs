@@ -23,7 +23,7 @@ internal static class ErrorPolicy
     public static Recovery RecoveryFrom(HubException error) =>
         error.GetErrorCode() switch
         {
-            // An authorizer's rejection has no code before 0.3.
+            // A rejection by the application's own hub method or filter has no code.
             PresenceErrorCodes.Unauthenticated or PresenceErrorCodes.TokenExpired or PresenceErrorCodes.Forbidden or null =>
                 Recovery.NewCredentials,
             PresenceErrorCodes.InvalidRequest

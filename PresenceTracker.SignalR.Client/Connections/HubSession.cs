@@ -128,8 +128,7 @@ internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Actio
             HubException own when own.HasExplicitCode() => own,
 
             // SignalR also fails pending calls with a HubException when the server closes the connection, but does not name the method.
-            HubException reply when reply.Message.Contains($"'{method}'", StringComparison.Ordinal) && !reply.IsNodeFailure() =>
-                reply.Unwrap(),
+            HubException reply when reply.Message.Contains($"'{method}'", StringComparison.Ordinal) => reply.Unwrap(),
             NotSupportedException or JsonException => ClientJson.NotSerializable(error),
             _ => null,
         };

@@ -6,8 +6,8 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 internal readonly record struct OwnPresence(string? Key, MetaVersion Meta);
 
 /// <summary>
-/// What the server has confirmed for one topic on the current connection: its own presence, a feed (the member list, only the count, or
-/// neither), and a message listener. The steps that it returns record their effect when the server accepts them.
+/// What the server has confirmed for one topic on the current connection: its own presence, a feed (the member list or nothing), and a
+/// message listener. The steps that it returns record their effect when the server accepts them.
 /// </summary>
 internal sealed class ConfirmedTopic(Reconciler reconciler, string topic, TopicMembers members)
 {
@@ -15,7 +15,7 @@ internal sealed class ConfirmedTopic(Reconciler reconciler, string topic, TopicM
 
     public OwnPresence? Presence { get; set; }
 
-    /// <summary>False if the hub lacks TrackPresence: it is older than 0.4, or custom. Join is then used, and its list ignored.</summary>
+    /// <summary>False if the application's hub lacks or rejects TrackPresence. Join is then used, and its list ignored.</summary>
     public bool CanTrack { get; set; } = true;
 
     public ListenerState Listener { get; set; }
@@ -25,17 +25,14 @@ internal sealed class ConfirmedTopic(Reconciler reconciler, string topic, TopicM
 
     public void Clear(ListenerState listener) => (Feed, Presence, Listener, IsUncertain) = (Feed.None, null, listener, false);
 
-    public Step Watch(StepKind kind, Feed feed, Action accepted, Action<HubException> rejected)
+    public Step Watch(StepKind kind, Action accepted, Action<HubException> rejected)
     {
         var snapshotCount = members.SnapshotCount;
-        return new Step(kind, feed == Feed.List ? "Watch" : "WatchCount", [topic], OnAccepted, rejected)
-        {
-            ListOf = feed == Feed.List ? topic : null,
-        };
+        return new Step(kind, "Watch", [topic], OnAccepted, rejected) { ListOf = topic };
 
         void OnAccepted()
         {
-            (Feed, Presence) = (feed, feed == Feed.List ? null : Presence);
+            (Feed, Presence) = (Feed.List, null);
             members.ExpectSnapshotAfter(snapshotCount);
             accepted();
         }
@@ -47,15 +44,14 @@ internal sealed class ConfirmedTopic(Reconciler reconciler, string topic, TopicM
         var snapshotCount = members.SnapshotCount;
         return new Step(kind, hasFeed ? "Join" : "TrackPresence", [topic, presence.Key, presence.Meta.Json], OnAccepted, OnRejected)
         {
-            ListOf = hasFeed && Feed != Feed.Count ? topic : null,
+            ListOf = hasFeed ? topic : null,
         };
 
         void OnAccepted()
         {
             reconciler.Connector.OnJoined();
             Presence = presence;
-            var selected = Feed == Feed.Count ? Feed.Count : Feed.List;
-            Feed = hasFeed ? selected : Feed.None;
+            Feed = hasFeed ? Feed.List : Feed.None;
             members.ExpectSnapshotAfter(snapshotCount);
             accepted();
         }

@@ -14,7 +14,6 @@ internal sealed class EventRouter(Reconciler reconciler, IHubTransport transport
     {
         OnMembers("presence_state", (members, state) => members.ApplyState(state));
         OnMembers("presence_diff", (members, diff) => members.ApplyDiff(diff));
-        OnMembers("presence_count", (members, count) => members.ApplyCount(count));
         On("presence_message", 2, arguments => reconciler.Inbox.Receive(arguments[0].GetString()!, arguments[1]), needsPass: _ => false);
         On("presence_missed", 1, arguments => Find(arguments[0])?.OnMessagesMissed());
         On("presence_update_rejected", 2, arguments => Find(arguments[0])?.OnUpdateRejected());

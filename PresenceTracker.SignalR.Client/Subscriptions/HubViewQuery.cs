@@ -25,7 +25,7 @@ internal sealed record HubViewQuery(string? Topic, ImmutableSortedSet<string>? N
             ["preview"] = Preview > 0 ? Preview : null,
         };
 
-        // Unused members are omitted, because older servers reject them.
+        // Unused members are omitted, because the server rejects those that the kind of view does not have.
         return WireValues.ToJson(members.Where(member => member.Value is not (null or "")).ToDictionary());
     }
 }

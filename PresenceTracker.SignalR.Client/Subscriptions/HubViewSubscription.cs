@@ -12,7 +12,7 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 /// <param name="changed">Called when the data or the error has changed.</param>
 internal sealed class HubViewSubscription(Reconciler reconciler, string id, Action changed) : Subscription
 {
-    private const string ViewsUnsupported = "The hub does not support views. It needs the methods of PresenceHub 0.4 or later.";
+    private const string ViewsUnsupported = "The hub does not support views. It needs the method WatchPresenceView of PresenceHub.";
 
     // Half of the server's default call rate, so that scrolling leaves room for other calls.
     private static readonly TimeSpan QueryInterval = TimeSpan.FromMilliseconds(100);
@@ -38,6 +38,8 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
     private (bool IsActive, HubException? Error, PresenceSubscriptionStatus? Status) _published;
 
     public override string Subject => Desired?.Topic is { } topic ? $"a view of {topic}" : "a view";
+
+    public override bool IsActiveWithoutData => _isActive && !_receivesFrames;
 
     public string Id => id;
 
@@ -80,7 +82,7 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
         if (reconciler.Connector.StoppedBy is not null)
             Data = null;
 
-        _isActive = _receivesFrames || (_isActive && Data is not null && Desired is not null && reconciler.KeepActive());
+        _isActive = _receivesFrames || (_isActive && Data is not null && Desired is not null && reconciler.IsRestoring);
         var current = (_isActive, _retry.ReportedError, _retry.Status);
         if (!_hasNewData && current == _published)
             return;

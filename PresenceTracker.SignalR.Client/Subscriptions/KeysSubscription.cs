@@ -12,7 +12,7 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 /// <see cref="Plan"/> for the next hub call, <see cref="Publish"/> to update the status, and <see cref="Reset"/> when the connection ends.
 /// If any key or the whole list is rejected, the list must be resent (<c>_mustSend</c>), once <c>_retry</c> is no longer blocked.
 /// <c>WatchPresenceKeys</c> uploads the list in batches, watches the allowed keys, and reports the others to <see cref="OnKeysRejected"/>.
-/// The fallback for hubs before 0.4 and custom hubs, <c>SubscribeKeys</c>, fails as a whole for one rejected key. The client then omits the
+/// The fallback for an application's own hub, <c>SubscribeKeys</c>, fails as a whole for one rejected key. The client then omits the
 /// key that the error names, resends the rest, and later tries the omitted keys again, one more per retry.
 /// </summary>
 internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
@@ -23,7 +23,8 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
 
     private readonly List<string> _omitted = []; // With SubscribeKeys, the keys that are left out, least recently tried first.
     private ImmutableSortedSet<string> _desired = NoKeys;
-    private ImmutableSortedSet<string>? _shownAsActive; // The list last shown as Active. KeepActive is true while changing nodes.
+    private ImmutableSortedSet<string>? _shownAsActive; // The list last shown as Active.
+    private bool _isActiveWithoutData;
     private string[] _sent = [];
     private bool _mustSend;
 
@@ -38,6 +39,8 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
     private bool _hadAccessOnEarlierConnection; // If so, and this one is denied every key, a reconnect with a new token may help.
 
     public override string Subject => "the friends list";
+
+    public override bool IsActiveWithoutData => _isActiveWithoutData;
 
     public FriendsList Friends { get; } = new(reconciler);
 
@@ -79,7 +82,8 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
             Rejected = NoKeys;
         }
 
-        var isActive = isConfirmed || (_shownAsActive == _desired && _retry.Error is null && reconciler.KeepActive());
+        _isActiveWithoutData = !isConfirmed && _shownAsActive == _desired && _retry.Error is null && reconciler.IsRestoring;
+        var isActive = isConfirmed || _isActiveWithoutData;
         _shownAsActive = isActive ? _desired : null;
         var withoutError = isActive ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending;
         if (reconciler.Connector.IsDisposed)

@@ -146,8 +146,7 @@ internal sealed class Mover
             return;
         }
 
-        // HasSuccessor ignores the old connection's closing notices: servers before 0.5 see two logins. Check tests that the hub responds.
-        (_nextClosed, Connector.HasSuccessor) = (closed, true);
+        _nextClosed = closed;
         Loop.When(closed, _ => IfStillOther(next, OnOtherClosed));
         HubSession.Check(Loop, next, mayBeBusy: true, failure => IfStillOther(next, failure is null ? Pause : () => Fail(failure)));
 
@@ -197,7 +196,7 @@ internal sealed class Mover
         Previous = null;
         if (_other is { } other)
         {
-            (_other, Connector.HasSuccessor) = (null, false);
+            _other = null;
             _askedToMove.Remove(other);
             Loop.When(other.DisposeAsync().AsTask(), _ => { });
         }

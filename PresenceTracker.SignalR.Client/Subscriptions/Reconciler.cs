@@ -14,14 +14,13 @@ internal sealed class Reconciler
 {
     private readonly Dictionary<string, TopicSubscription> _topics = new(StringComparer.Ordinal);
     private readonly List<Subscription> _subscriptions = [];
-    private bool _isAnyKeptActive;
     private int _removalsAccepted;
 
     public Reconciler(ClientLoop loop, IHubTransport transport, ClientJson json, ClientIdentity identity)
     {
         (Loop, Json) = (loop, json);
         Connector = new Connector(loop, transport, identity);
-        Inbox = new MessageInbox(loop, (topic, message) => _topics.GetValueOrDefault(topic)?.OnMessage(message), OnMessagesMissed);
+        Inbox = new MessageInbox((topic, message) => _topics.GetValueOrDefault(topic)?.OnMessage(message), OnMessagesMissed);
         Lists = new ListDownloads(loop);
         Mover = new Mover(this);
         Tokens = new TokenRenewal(loop, Connector);
@@ -33,7 +32,6 @@ internal sealed class Reconciler
         loop.Changed += Reconcile;
         Connector.SessionEnded += Lists.OnSessionEnded;
         Connector.SessionEnded += Reset;
-        Connector.SessionStarted += Inbox.BeginConnection;
         Connector.SessionStarted += RetryNow;
         Connector.StoppedByServer += EndRooms;
         Tokens.Renewed += RetryNow;
@@ -65,9 +63,11 @@ internal sealed class Reconciler
     /// <summary>Rooms that stay open only in case they are needed again. They are left when a required addition is rejected.</summary>
     public HashSet<PresenceRoom> LingeringRooms { get; } = [];
 
-    // In a move, the client leaves a stopping node: it pauses new calls (Pausing), then subscribes again on another node (Restoring). A
-    // subscription that awaits its data there asks this to keep its active status. The call also makes the move wait for that data.
-    public bool KeepActive() => _isAnyKeptActive = Mover.Stage == MoveStage.Restoring;
+    /// <summary>
+    /// Whether the client has left a stopping node, and is subscribing again on another. An active subscription keeps its status
+    /// meanwhile, and the move waits for its data.
+    /// </summary>
+    public bool IsRestoring => Mover.Stage == MoveStage.Restoring;
 
     public void LogRejection(string method, string subject, HubException error)
     {
@@ -103,33 +103,45 @@ internal sealed class Reconciler
 
     private void Reconcile()
     {
-        _isAnyKeptActive = false;
         var plans = _subscriptions.ConvertAll(subscription => (Subscription: subscription, Step: NextStepOf(subscription)));
-        if (!plans.Exists(plan => plan.Step?.Kind == StepKind.Removal))
+        var isRemoving = plans.Exists(plan => plan.Step?.Kind == StepKind.Removal);
+        if (!isRemoving)
             _subscriptions.ForEach(subscription => subscription.WaitsForRemovals = false);
 
-        var isAdding = plans.Exists(plan => plan is { Step.Kind: StepKind.Addition, Subscription.WaitsForRemovals: false });
+        // An addition that waits for removals does not count, or each would wait for the other.
+        var isAdding = plans.Exists(plan => plan.Step?.Kind == StepKind.Addition && !plan.Subscription.WaitsForRemovals);
         foreach (var (subscription, step) in plans)
         {
             subscription.Publish(step); // Updates the status that the application sees, and completes its calls.
             if (step is null)
                 RemoveIfUnused(subscription);
-
-            var mustWait = step?.Kind == StepKind.Removal ? isAdding && MustOutlastAdditions(subscription) : subscription.WaitsForRemovals;
-            if (step is not null && subscription.InFlight is null && !mustWait && Mover.Stage != MoveStage.Pausing)
+            else if (!MustWait(subscription, step, isAdding))
                 Send(subscription, step);
         }
 
-        // A token renewal and a move both wait until the server has answered all additions.
+        // A token renewal and a move both wait until the server has answered all additions. A move also waits for their data.
         Tokens.CompleteIfUsable(isRestored: !isAdding);
-        Mover.Advance(isRestored: !isAdding && !_isAnyKeptActive);
+        Mover.Advance(isRestored: !isAdding && !plans.Exists(plan => plan.Subscription.IsActiveWithoutData));
     }
 
-    // Any removal outside a topic waits. In a topic, it waits only if it ends the presence of a key (user) that no other topic keeps
-    // listed, or friends would see the user go offline. Listing is the key that the server lists there, and whether it is to stay.
-    private bool MustOutlastAdditions(Subscription subscription) =>
-        subscription is not TopicSubscription topic
-        || (topic.Listing is (var key, IsKept: false) && !_topics.Values.Any(other => other.Listing == (key, true)));
+    private bool MustWait(Subscription subscription, Step step, bool isAdding)
+    {
+        // A move starts no call until those on the old connection have completed.
+        if (subscription.InFlight is not null || Mover.Stage == MoveStage.Pausing)
+            return true;
+
+        return step.Kind == StepKind.Removal ? isAdding && MustOutlastAdditions(subscription) : subscription.WaitsForRemovals;
+    }
+
+    // Any removal outside a topic waits. In a topic, it waits only if it ends the presence of a key that no other topic keeps listed, or
+    // friends would see the user go offline. Listing is the key that the server lists in a topic, and whether it is to stay.
+    private bool MustOutlastAdditions(Subscription subscription)
+    {
+        if (subscription is not TopicSubscription topic)
+            return true;
+
+        return topic.Listing is (var key, IsKept: false) && !_topics.Values.Any(other => other.Listing == (key, true));
+    }
 
     private void RemoveIfUnused(Subscription subscription)
     {

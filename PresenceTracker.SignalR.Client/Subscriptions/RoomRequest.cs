@@ -7,7 +7,7 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 /// <summary>
 /// What one <see cref="PresenceRoom"/> (the application's handle) wants from its topic, from a join or watch until the leave. It makes no
 /// hub calls: a <c>TopicSubscription</c> does that for all rooms of the topic, sets the flags here, and calls the methods. A request is
-/// <em>confirmed</em> while the current connection has what it wants, and <em>up to date</em> once its list or count has arrived too. A
+/// <em>confirmed</em> while the current connection has what it wants, and <em>up to date</em> once its list has arrived too. A
 /// rejection before the first confirmation ends it, and fails the join or watch call. A later one, or any for a UI component, suspends it.
 /// A <em>gap</em> means that the room may have missed messages. It is reported to the application once delivery has resumed.
 /// </summary>
@@ -25,7 +25,7 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room, Feed
 
     public PresenceRoom Room => room;
 
-    /// <summary>Whether the room wants the topic's list, only its count, or neither.</summary>
+    /// <summary>Whether the room wants the topic's list.</summary>
     public Feed Feed => feed;
 
     /// <summary>Null for the id of the authenticated user.</summary>
@@ -57,6 +57,8 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room, Feed
 
     public bool IsUpToDate { get; private set; }
 
+    public bool IsActiveWithoutData => _isActive && !IsUpToDate;
+
     public bool WasEverConfirmed { get; private set; }
 
     /// <summary>The result of the join or watch call. It succeeds once up to date, or at most 5 s after the first confirmation.</summary>
@@ -83,21 +85,14 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room, Feed
     }
 
     /// <summary>Updates the room's members and status. An active room stays active while the client moves to another node.</summary>
-    /// <param name="members">Shared by the topic's rooms, so it can have the whole list although this room wants only the count.</param>
     /// <param name="failure">The retry state of the join, meta update or listen call whose error, if any, the room should show.</param>
     public void Publish(TopicMembers members, Retry failure)
     {
-        IsUpToDate = IsConfirmed && (Feed == Feed.None || members.Covers(Feed));
+        IsUpToDate = IsConfirmed && (Feed == Feed.None || members.IsUpToDate);
         if (IsUpToDate && Feed != Feed.None && !ReferenceEquals(_shown, members.State))
-        {
-            if (Feed == members.Received)
-                room.SetState(members.State);
-            else if (_shown?.Count != members.State.Count)
-                room.SetState(RoomState.Empty with { Count = members.State.Count });
-            _shown = members.State;
-        }
+            room.SetState(_shown = members.State);
 
-        _isActive = IsUpToDate || (_isActive && failure.Status is null && reconciler.KeepActive());
+        _isActive = IsUpToDate || (_isActive && failure.Status is null && reconciler.IsRestoring);
         var withoutError = _isActive ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending;
         room.SetStatus(failure.Status ?? withoutError, failure.ReportedError);
         if (IsUpToDate)

@@ -12,9 +12,6 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
 {
     public static RoomState Empty { get; } = new(ImmutableSortedDictionary.Create<string, ListedKey>(StringComparer.Ordinal));
 
-    /// <summary>The number of keys or, for a count-only client, the count that the server reported.</summary>
-    public int Count { get; init; } = Keys.Count;
-
     /// <summary>Lists joins and updates, then leaves. <c>IsOfKey</c> marks a key's first join or last leave.</summary>
     public static ImmutableArray<RoomChange> Changes(RoomState from, RoomState to)
     {

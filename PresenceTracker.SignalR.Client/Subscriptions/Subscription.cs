@@ -17,6 +17,9 @@ internal abstract class Subscription
     /// <summary>Whether a rejected addition is to be repeated after the pending removals of other subscriptions.</summary>
     public bool WaitsForRemovals { get; set; }
 
+    /// <summary>Whether <see cref="Publish"/> has kept the status active during a move, although the new node has sent no data.</summary>
+    public virtual bool IsActiveWithoutData => false;
+
     /// <summary>Returns the next call, or null if nothing can be sent now. It has no side effects.</summary>
     public abstract Step? Plan();
 

@@ -28,17 +28,16 @@ internal sealed class TopicPlanner(
 
     // The hub methods have these effects:
     //   Watch          selects the list, and removes the presence.
-    //   WatchCount     selects the count, and keeps the presence.
-    //   Join           adds the presence, and selects the list unless the count is selected. It cannot change the key.
-    //   TrackPresence  adds the presence like Join, and selects neither the list nor the count.
-    //   Leave          removes the presence, the list or count, and the message listener.
+    //   Join           adds the presence, and selects the list. It cannot change the key.
+    //   TrackPresence  adds the presence like Join, but ends the list.
+    //   Leave          removes the presence, the list, and the message listener.
     public Step? Plan()
     {
         var feed = desired.ActiveRequests.Select(request => request.Feed).DefaultIfEmpty().Max();
         var presence = desired.Presence();
         var hasUnwantedPresence = confirmed.Presence is { } listed && (presence is null || presence.Value.Key != listed.Key);
         if (hasUnwantedPresence && presence is null && feed == Feed.List && !confirmed.IsUncertain)
-            return Watch(StepKind.Removal, Feed.List);
+            return Watch(StepKind.Removal);
         if (hasUnwantedPresence || confirmed.IsUncertain || (feed == Feed.None && presence is null && confirmed.Feed != Feed.None))
             return RemovalRetry.IsBlocked ? null : Leave();
 
@@ -52,8 +51,6 @@ internal sealed class TopicPlanner(
             return joinOrWatch;
         if (!wantsMessages && confirmed.Listener is ListenerState.Active or ListenerState.Unknown && !RemovalRetry.IsBlocked)
             return Unlisten();
-        if (feed == Feed.Count && confirmed.Feed == Feed.List && !_reduceFeedRetry.IsBlocked)
-            return Watch(StepKind.Update, Feed.Count) with { Rejected = error => _reduceFeedRetry.Fail(error) };
         if (feed == Feed.None && confirmed.Feed != Feed.None && confirmed.CanTrack && !_reduceFeedRetry.IsBlocked)
             return SelectFeedKeepingPresence(StepKind.Update, Feed.None, error => _reduceFeedRetry.Fail(error));
         return presence is { Owner: var owner } && owner.Meta!.Latest != confirmed.Presence?.Meta && !UpdateRetry.IsBlocked
@@ -98,31 +95,26 @@ internal sealed class TopicPlanner(
 
     private Step? PlanJoinOrWatch(Feed feed, (string? Key, RoomRequest Owner)? presence)
     {
-        if (
-            feed == Feed.List
-            && confirmed.Presence is not null
-            && (confirmed.Feed == Feed.None || (confirmed.Feed == Feed.Count && confirmed.CanTrack))
-        )
+        var lacksList = feed == Feed.List && confirmed.Feed == Feed.None;
+        if (lacksList && confirmed.Presence is not null)
         {
-            // Watch would remove the presence. Join selects the list only after TrackPresence has dropped the count.
+            // Watch would remove the presence.
             var requests = desired.ActiveRequests.Where(request => request.Feed == Feed.List).ToList();
-            var next = confirmed.Feed == Feed.None ? Feed.List : Feed.None;
-            return SelectFeedKeepingPresence(StepKind.Addition, next, error => desired.Reject(requests, error));
+            return SelectFeedKeepingPresence(StepKind.Addition, Feed.List, error => desired.Reject(requests, error));
         }
 
-        var joinSelectsFeed = presence is not null && feed == Feed.List && confirmed.Feed == Feed.None; // Then no Watch is needed.
-        if (confirmed.Feed < feed && !joinSelectsFeed)
-            return Watch(StepKind.Addition, feed);
+        if (lacksList && presence is null)
+            return Watch(StepKind.Addition);
         // Join also if the presence is left over from an earlier room, and the server has yet to accept this room's first meta.
         return presence is var (key, owner) && (confirmed.Presence is null || owner is { IsFromComponent: false, Meta.Accepted: null })
             ? Join(key, owner, hasFeed: feed != Feed.None || !confirmed.CanTrack)
             : null;
     }
 
-    private Step Watch(StepKind kind, Feed feed)
+    private Step Watch(StepKind kind)
     {
-        var requests = desired.ActiveRequests.Where(request => request.Feed == feed).ToList();
-        return confirmed.Watch(kind, feed, _reduceFeedRetry.Clear, error => desired.Reject(requests, error));
+        var requests = desired.ActiveRequests.Where(request => request.Feed == Feed.List).ToList();
+        return confirmed.Watch(kind, _reduceFeedRetry.Clear, error => desired.Reject(requests, error));
     }
 
     private Step SelectFeedKeepingPresence(StepKind kind, Feed feed, Action<HubException> rejected) =>

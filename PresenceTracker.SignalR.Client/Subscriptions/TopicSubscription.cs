@@ -36,6 +36,8 @@ internal sealed class TopicSubscription : Subscription
 
     public override string Subject => Topic;
 
+    public override bool IsActiveWithoutData => _desired.Requests.Exists(request => request.IsActiveWithoutData);
+
     public TopicMembers Members { get; }
 
     public bool IsUnused => _desired.Requests.Count == 0 && _sends.IsEmpty && !_previous.IsLeaving && !_planner.RemovalRetry.IsBlocked;

@@ -9,9 +9,8 @@ namespace PresenceTracker.SignalR.Cookies;
 
 /// <summary>Tells a user's sends, which renew a cookie, from the pings, rejoins and retries that a hub client sends by itself.</summary>
 /// <param name="automaticMethods">The hub methods that clients call by themselves.</param>
-/// <param name="automaticPrefix">Starts the names of further such methods.</param>
 /// <param name="updateMethod">Takes a topic and a meta. In a POST, it counts as a send if the meta is new.</param>
-internal sealed class UserSends(IEnumerable<string> automaticMethods, string automaticPrefix, string updateMethod)
+internal sealed class UserSends(IEnumerable<string> automaticMethods, string updateMethod)
 {
     // Twice the largest call that our clients make by themselves.
     private const int InspectedBytes = 64 * 1024;
@@ -20,8 +19,7 @@ internal sealed class UserSends(IEnumerable<string> automaticMethods, string aut
     private readonly UpdateBinder _binder = new(updateMethod);
 
     /// <summary>Whether the method publishes a message, or is the application's own.</summary>
-    public bool IsSend(string method) =>
-        !_automaticMethods.Contains(method) && !method.StartsWith(automaticPrefix, StringComparison.OrdinalIgnoreCase);
+    public bool IsSend(string method) => !_automaticMethods.Contains(method);
 
     /// <summary>Serves a request of an open connection. SignalR answers a POST before it parses the body, so this reads it first.</summary>
     public Task ServeAsync(HttpContext context, RequestDelegate next) =>

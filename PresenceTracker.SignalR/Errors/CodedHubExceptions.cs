@@ -4,8 +4,8 @@ namespace PresenceTracker.SignalR.Errors;
 
 /// <summary>Carries an error code to a hub client in the name of the exception's type.</summary>
 /// <remarks>
-/// A failed hub call returns one string: "An unexpected error occurred invoking 'Join' on the server. {type name}: {message}". Clients of
-/// 0.1 and 0.2 drop everything up to "HubException: ", so they get the message unchanged, and no text in a message can forge a code.
+/// A failed hub call returns one string: "An unexpected error occurred invoking 'Join' on the server. {type name}: {message}". The code
+/// comes before the message, so no text in a message can forge one.
 /// </remarks>
 internal static class CodedHubExceptions
 {

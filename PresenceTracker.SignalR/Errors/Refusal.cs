@@ -70,11 +70,7 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
             _ => null,
         };
 
-    // Reworded, because 0.2 clients would read the original message as a node shutdown, and reconnect with all their topics.
-    public static Refusal Of(PresenceException failure) =>
-        failure is ShardUnavailableException { IsForGood: true } down
-            ? new(down.Code, $"Shard {down.Shard}{LegacyFragments.ShardDown} after repeated crashes, so use another node for this topic.")
-            : new(failure.Code, failure.Message) { Limit = LimitOf(failure) };
+    public static Refusal Of(PresenceException failure) => new(failure.Code, failure.Message) { Limit = LimitOf(failure) };
 
     /// <summary>Whether a tracker call can be retried: its shard is restarting, or it has hit a temporary limit.</summary>
     public static bool IsTemporary(Exception failure) =>

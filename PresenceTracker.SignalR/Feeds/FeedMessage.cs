@@ -86,7 +86,7 @@ internal sealed class FeedMessage : SharedPayload
 
     public static FeedMessage Count(string topic, TopicCount count) => new("presence_count", topic, PresencePayload.Count(count));
 
-    /// <summary><c>presence_message(topic, {name, payload, sender})</c>.</summary>
+    /// <summary><c>presence_message(topic, {name, payload, sender, id})</c>.</summary>
     public static FeedMessage Message(TopicMessage message, ulong id) =>
         new("presence_message", message.Topic, PresencePayload.Message(message, id));
 

@@ -81,17 +81,6 @@ public sealed class HubPresence
     public Task WatchAsync(HubCallerContext connection, string topic) => WatchListAsync(connection, topic, CallOrigin.Application);
 
     /// <summary>
-    /// Sends the client the topic's counts, as <c>presence_count(topic, {keys, metas})</c>, instead of its presence list and changes: once
-    /// now, and then at most once per <see cref="PresenceHubOptions.CountInterval"/> when the count changes. Call it before
-    /// or after joining. The connection's presence is not affected. <see cref="WatchAsync"/> switches back.
-    /// </summary>
-    /// <remarks>Prefer a counts view, which counts many topics: pass <c>ViewQuery.ForCounts</c> to <c>WatchViewAsync</c>.</remarks>
-    public Task WatchCountAsync(HubCallerContext connection, string topic) =>
-        CallAsync(connection, (topic, null), () =>
-            Of(connection).JoinAsync(new(topic, Key: null, Meta.Empty, FeedKind.Count) { KeepsPresence = true })
-        );
-
-    /// <summary>
     /// Replaces the meta of the connection's presence. An equal meta changes nothing. Of several updates within
     /// <see cref="PresenceHubOptions.UpdateInterval"/>, the first is published at once and the last at the end of the interval.
     /// </summary>
@@ -132,13 +121,8 @@ public sealed class HubPresence
     public Task WatchKeysAsync(HubCallerContext connection, IReadOnlyCollection<string> keys, int offset, int total) =>
         CallAsync(connection, default, () => Of(connection).Keys.WatchAsync(keys, offset, total));
 
-    /// <summary>Returns whether each key is online in any topic.</summary>
-    /// <remarks>Prefer the client's friends list, which stays up to date. In server code, use <c>Tracker.IsOnline</c>.</remarks>
-    public Task<IReadOnlyDictionary<string, bool>> IsOnlineAsync(HubCallerContext connection, IReadOnlyCollection<string> keys) =>
-        CallAsync(connection, default, () => Of(connection).Keys.LookUpAsync(keys, _tracker.IsOnline));
-
     /// <summary>
-    /// Returns the seconds since each key was last online: 0 if it is online, null if unknown. See <see cref="Tracker.LastSeen"/>.
+    /// Returns the seconds since each key was last online: 0 if it is online, null if unknown. See <c>Tracker.LastSeenAsync</c>.
     /// </summary>
     public Task<IReadOnlyDictionary<string, long?>> SecondsSinceSeenAsync(HubCallerContext connection, IReadOnlyCollection<string> keys) =>
         CallAsync(connection, default, () => Of(connection).Keys.LookUpAsync<long?>(keys, _tracker.SecondsSinceSeenAsync));
@@ -153,8 +137,8 @@ public sealed class HubPresence
         CallAsync(connection, (topic, null), () => Of(connection).SendAsync(topic, name, payload));
 
     /// <summary>
-    /// Sends the client every later message of the topic, as <c>presence_message(topic, {name, payload, sender})</c>. The connection does
-    /// not need to have joined.
+    /// Sends the client every later message of the topic, as <c>presence_message(topic, {name, payload, sender, id})</c>. The connection
+    /// does not need to have joined.
     /// </summary>
     public Task ListenAsync(HubCallerContext connection, string topic) =>
         CallAsync(connection, (topic, null), () => Of(connection).ListenAsync(topic, Connections.Of(connection)));
@@ -231,38 +215,6 @@ public sealed class HubPresence
     /// <summary>Closes a view. Does nothing if the connection has no view with this id.</summary>
     public Task UnwatchViewAsync(HubCallerContext connection, string id) =>
         CallAsync(connection, default, () => Of(connection).Views.UnwatchAsync(id));
-
-    /// <inheritdoc cref="Tracker.DisconnectAsync"/>
-    /// <remarks>Prefer <see cref="Tracker.DisconnectAsync"/>, which does the same.</remarks>
-    // Here and in BanAsync, a reason that arrives through a hub can be null.
-    public Task<HoldersResult> DisconnectAsync(string key, string reason = "", CancellationToken cancellationToken = default) =>
-        _tracker.DisconnectAsync(key, reason ?? "", cancellationToken);
-
-    /// <inheritdoc cref="Tracker.BanAsync"/>
-    /// <remarks>
-    /// The user whose id is the key also loses their subscriptions to the banned topics, and cannot read or send in them. A SignalR client
-    /// with automatic reconnect reconnects if the ban covers one topic, but not if it covers all topics. A ban is only effective if your
-    /// <see cref="IPresenceAuthorizer"/> ties keys to authenticated users, as the default does. Without a
-    /// <see cref="PresenceTrackerOptions.Store"/>, bans are lost if every node stops. Prefer <see cref="Tracker.BanAsync"/>, which does the
-    /// same.
-    /// </remarks>
-    public Task<HoldersResult> BanAsync(
-        string key,
-        TimeSpan time,
-        string reason = "",
-        string? topic = null,
-        CancellationToken cancellationToken = default
-    ) => _tracker.BanAsync(key, time, reason ?? "", topic, cancellationToken);
-
-    /// <inheritdoc cref="Tracker.UnbanAsync"/>
-    /// <remarks>Prefer <see cref="Tracker.UnbanAsync"/>, which does the same.</remarks>
-    public Task UnbanAsync(string key, string? topic = null, CancellationToken cancellationToken = default) =>
-        _tracker.UnbanAsync(key, topic, cancellationToken);
-
-    /// <inheritdoc cref="Tracker.ReauthorizeAsync"/>
-    /// <remarks>Prefer <see cref="Tracker.ReauthorizeAsync"/>, which does the same.</remarks>
-    public Task<HoldersResult> ReauthorizeAsync(string userId, CancellationToken cancellationToken = default) =>
-        _tracker.ReauthorizeAsync(userId, cancellationToken);
 
     internal ConnectionPresences Of(HubCallerContext connection) => Connections.Of(connection).Presences;
 

@@ -5,7 +5,6 @@ using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs.Calls;
 using PresenceTracker.SignalR.Hubs.Clients;
-using PresenceTracker.SignalR.Hubs.Protocols;
 
 namespace PresenceTracker.SignalR.Hubs;
 
@@ -13,11 +12,8 @@ namespace PresenceTracker.SignalR.Hubs;
 /// A ready-made hub that exposes the methods of <see cref="HubPresence"/> to clients. Map it as it is, derive your own hub from it, or use
 /// <see cref="HubPresence"/> in any other hub.
 /// </summary>
-/// <remarks>
-/// Clients call each method by its plain name. If it has a <see cref="HubMethodNameAttribute"/> here, a derived hub's own method of that
-/// name takes precedence. A hub that hides or overloads any other method fails at startup.
-/// </remarks>
-// A new method needs that attribute, so that it cannot clash with a method of an existing derived hub, and a row in PresenceMethods.
+/// <remarks>A derived hub can override these methods. One that hides or overloads a method fails at startup.</remarks>
+// A new method needs a row in PresenceMethods.
 // CallAsync records a failed call under the given topic and key, and throws a rejection as a HubException, whose text reaches the client.
 [ConnectionEndpoint]
 public class PresenceHub(HubPresence presence) : Hub
@@ -36,7 +32,6 @@ public class PresenceHub(HubPresence presence) : Hub
     /// cannot bypass your checks.
     /// </remarks>
     /// <inheritdoc cref="Join"/>
-    [HubMethodName(MethodAliasProtocol.Prefix + nameof(TrackPresence))]
     public virtual Task<string> TrackPresence(string topic, string? key, JsonElement? meta) =>
         presence.CallAsync(Context, (topic, key), () => Client.Presences.JoinAsync(topic, key, MetaOf(meta), feed: FeedKind.None));
 
@@ -45,19 +40,24 @@ public class PresenceHub(HubPresence presence) : Hub
     /// If your hub overrides <see cref="Watch"/>, <see cref="WatchCount"/> or <see cref="List"/>, this method fails with
     /// <c>InvalidRequest</c> unless you override it too, so that clients cannot bypass your checks.
     /// </remarks>
-    [HubMethodName(MethodAliasProtocol.Prefix + nameof(WatchPresenceView))]
     public virtual Task WatchPresenceView(string id, JsonElement query) =>
         presence.WatchViewAsync(Context, id, query, allowExtendedQueries: !IsOverridden(WatchPresenceView), allowWordSearch: true);
 
     /// <inheritdoc cref="HubPresence.UnwatchViewAsync"/>
-    [HubMethodName(MethodAliasProtocol.Prefix + nameof(UnwatchPresenceView))]
     public virtual Task UnwatchPresenceView(string id) => presence.UnwatchViewAsync(Context, id);
 
     /// <inheritdoc cref="HubPresence.WatchAsync"/>
     public virtual Task Watch(string topic) => presence.WatchListAsync(Context, topic, CallOrigin.Client);
 
-    /// <inheritdoc cref="HubPresence.WatchCountAsync"/>
-    public virtual Task WatchCount(string topic) => presence.WatchCountAsync(Context, topic);
+    /// <summary>
+    /// Sends the client the topic's counts, as <c>presence_count(topic, {keys, metas})</c>, instead of its presence list and changes: once
+    /// now, and then at most once per <see cref="PresenceHubOptions.CountInterval"/> when the count changes. Call it before
+    /// or after joining. The connection's presence is not affected. <see cref="Watch"/> switches back.
+    /// </summary>
+    public virtual Task WatchCount(string topic) =>
+        presence.CallAsync(Context, (topic, null), () =>
+            presence.Of(Context).JoinAsync(new(topic, Key: null, Meta.Empty, FeedKind.Count) { KeepsPresence = true })
+        );
 
     /// <inheritdoc cref="HubPresence.UpdateAsync(HubCallerContext, string, Meta)"/>
     public virtual Task<string> Update(string topic, JsonElement? meta) =>
@@ -77,7 +77,6 @@ public class PresenceHub(HubPresence presence) : Hub
     /// If your hub overrides <see cref="SubscribeKeys"/>, this method fails with <c>InvalidRequest</c>, and clients use your override.
     /// To support both, also override this method, and call <see cref="HubPresence.WatchKeysAsync"/>.
     /// </remarks>
-    [HubMethodName(MethodAliasProtocol.Prefix + nameof(WatchPresenceKeys))]
     public virtual Task WatchPresenceKeys(IReadOnlyList<string> keys, int offset, int total) =>
         !IsOverridden(SubscribeKeys)
             ? presence.WatchKeysAsync(Context, keys, offset, total)
@@ -89,16 +88,15 @@ public class PresenceHub(HubPresence presence) : Hub
     /// </summary>
     /// <param name="token">Null to keep the current token.</param>
     /// <returns>The seconds until the connection's authentication expires; null if it does not.</returns>
-    [HubMethodName(MethodAliasProtocol.Prefix + nameof(RenewPresenceToken))]
     public Task<double?> RenewPresenceToken(string? token) =>
         presence.CallAsync(Context, default, () => Client.Identity.RenewTokenAsync(token));
 
     /// <summary>Returns the caller's own user ID, which is its key if it joins without one; null if the caller is anonymous.</summary>
-    [HubMethodName(MethodAliasProtocol.Prefix + nameof(GetPresenceUserId))]
     public virtual Task<string?> GetPresenceUserId() => presence.CallAsync(Context, default, () => Task.FromResult(Context.UserIdentifier));
 
-    /// <inheritdoc cref="HubPresence.IsOnlineAsync"/>
-    public virtual Task<IReadOnlyDictionary<string, bool>> IsOnline(IReadOnlyList<string> keys) => presence.IsOnlineAsync(Context, keys);
+    /// <summary>Returns whether each key is online in any topic.</summary>
+    public virtual Task<IReadOnlyDictionary<string, bool>> IsOnline(IReadOnlyList<string> keys) =>
+        presence.CallAsync(Context, default, () => presence.Of(Context).Keys.LookUpAsync(keys, Client.Session.Tracker.IsOnline));
 
     /// <inheritdoc cref="HubPresence.SecondsSinceSeenAsync"/>
     public virtual Task<IReadOnlyDictionary<string, long?>> SecondsSinceSeen(IReadOnlyList<string> keys) =>
@@ -117,7 +115,6 @@ public class PresenceHub(HubPresence presence) : Hub
     /// Sends <c>presence_flushed</c> after all the messages for this connection that were published before the call, on any node. A client
     /// that is moving to another node calls it before it closes this connection. Hub filters do not see this call.
     /// </summary>
-    [HubMethodName(MethodAliasProtocol.Prefix + nameof(FlushPresenceMessages))]
     public Task FlushPresenceMessages() =>
         presence.CallAsync(Context, default, () => presence.Connections.Of(Context).FlushMessagesAsync());
 
@@ -128,7 +125,6 @@ public class PresenceHub(HubPresence presence) : Hub
     /// Lets this connection's presence calls about different topics run concurrently. Calls about one topic stay in order. See
     /// <see cref="PresenceHubOptions.AllowConcurrentHubCode"/>. Hub filters do not see this call.
     /// </summary>
-    [HubMethodName(MethodAliasProtocol.Prefix + nameof(EnableConcurrentPresenceCalls))]
     public Task EnableConcurrentPresenceCalls()
     {
         ConnectionCalls.Of(Context).MayOverlap = true;
@@ -140,13 +136,12 @@ public class PresenceHub(HubPresence presence) : Hub
     /// connections. Hub filters do not see this call.
     /// </summary>
     /// <param name="identity"><c>ID[.ATTEMPT[.PLACE]]</c>: the ID, a rising number, and the last <c>presence_login</c> value.</param>
-    [HubMethodName(MethodAliasProtocol.Prefix + nameof(IdentifyPresenceClient))]
     public Task IdentifyPresenceClient(string identity) =>
         presence.CallAsync(Context, default, () => HubClientIds.IdentifyOpenConnectionAsync(Client, GetType(), identity ?? ""));
 
     internal static Meta MetaOf(JsonElement? meta) =>
         meta is { ValueKind: not JsonValueKind.Null } given ? Metas.Parse(JsonMarshal.GetRawUtf8Value(given)) : Meta.Empty;
 
-    // An override may hold the application's access checks, which must not be bypassed by a newer method or query that they do not know.
+    // An override may hold the application's access checks, which must not be bypassed by another method or query that they do not cover.
     private static bool IsOverridden(Delegate method) => method.Method.DeclaringType != typeof(PresenceHub);
 }

@@ -21,13 +21,12 @@ internal sealed class SharedMessage(TopicMessage message, ulong id = 0) : Shared
     /// <summary>The hub's encoding with the ID by which a client that changes nodes skips duplicates.</summary>
     public T EncodedWithId<T>(Func<TopicMessage, ulong, T> encode)
         where T : class =>
-        _encodings.GetOrAdd((int)WireFormat.HubWithId, (Message, id, encode), static source => source.encode(source.Message, source.id));
+        _encodings.GetOrAdd((int)WireFormat.Hub, (Message, id, encode), static source => source.encode(source.Message, source.id));
 }
 
 internal enum WireFormat
 {
     Hub,
-    HubWithId,
     EventStream,
     PhoenixV1,
     PhoenixV2,

@@ -52,7 +52,7 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
     {
         key ??= Client.Caller.UserId
             ?? throw new PresenceRefusedException(
-                Session.Requester.IsAnonymous ? $"The argument {LegacyFragments.NoUser}." : StandardPresenceAuthorizer.NoUserId,
+                Session.Requester.IsAnonymous ? "The argument 'key' is null: give one, or sign in." : StandardPresenceAuthorizer.NoUserId,
                 PresenceErrorCode.Unauthenticated
             );
         var call = new JoinCall(topic, key, meta, origin == CallOrigin.ServerTracking ? null : feed) { Origin = origin };

@@ -117,69 +117,46 @@ public sealed class OneTrackerTests
         await host.StopAsync().InTime();
     }
 
-    /// <summary>Applications written for earlier releases do this, and get a separate node.</summary>
     [Theory]
     [InlineData(true, true)]
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(false, false)]
-    public async Task An_application_may_ask_for_the_tracker_while_it_configures_its_actor_system(
-        bool isAkkaFirst,
-        bool asksForTrackerFirst
-    )
+    public async Task Resolving_the_tracker_in_AddAkka_fails_instead_of_hanging(bool isAkkaFirst, bool asksForTrackerFirst)
     {
-        var (calls, greeter) = (0, new TaskCompletionSource<Tracker>(TaskCreationOptions.RunContinuationsAsynchronously));
-        using var host = BuildHostWithAkkaCallback(isAkkaFirst, (akka, services) =>
-        {
-            calls++;
-            Tracker? known = null;
-            akka.WithActors((system, _) => system.ActorOf(dsl => dsl.OnPreStart = _ => greeter.SetResult(known!), "greeter"));
-            known = services.GetRequiredService<Tracker>();
-        });
-        if (asksForTrackerFirst)
-            Assert.NotNull(host.Services.GetRequiredService<Tracker>());
+        using var host = BuildHostWithAkkaCallback(isAkkaFirst, (_, services) => services.GetRequiredService<Tracker>());
 
-        await host.StartAsync().InTime();
+        var rejected = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            asksForTrackerFirst ? Task.Run(() => host.Services.GetRequiredService<Tracker>()).InTime() : Task.Run(() => host.StartAsync()).InTime()
+        );
 
-        var tracker = host.Services.GetRequiredService<Tracker>();
-        Assert.Equal((1, tracker), (calls, await greeter.Task.InTime()));
-        Assert.NotSame(host.Services.GetRequiredService<ActorSystem>(), host.Services.GetRequiredService<PresenceNode>().System);
-        await tracker.Ready.InTime();
-        await host.StopAsync().InTime();
-        Assert.True(tracker.Stopped.IsCompletedSuccessfully);
-    }
-
-    [Theory]
-    [InlineData(typeof(PresenceNode), typeof(Tracker))]
-    [InlineData(typeof(Tracker), typeof(PresenceNode))]
-    [InlineData(typeof(PresenceNode), typeof(PresenceNode))]
-    public async Task The_node_and_its_tracker_may_be_requested_before_and_inside_AddAkka(Type first, Type inside)
-    {
-        object? known = null;
-        using var host = BuildHostWithAkkaCallback(isAkkaFirst: true, (_, services) => known = services.GetRequiredService(inside));
-
-        host.Services.GetRequiredService(first);
-        await host.StartAsync().InTime();
-
-        Assert.Same(known, host.Services.GetRequiredService(inside));
-        Assert.Same(host.Services.GetRequiredService<PresenceNode>().Tracker, host.Services.GetRequiredService<Tracker>());
-        await host.StopAsync().InTime();
+        // From .NET 11 on, the container can detect the cycle first.
+        Assert.Matches(@"Resolve it in WithActors\(\.\.\.\)|circular dependency", rejected.Message);
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Resolving_the_tracker_in_AddAkka_fails_if_the_actor_system_has_one_too(bool isAkkaFirst)
+    public async Task AddAkka_can_resolve_a_hub_context_and_WithActors_the_tracker(bool hasIntegration)
     {
-        using var host = BuildHostWithAkkaCallback(isAkkaFirst, (akka, services) =>
+        Tracker? known = null;
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSignalR().AddPresence();
+        if (!hasIntegration)
+            builder.Services.AddPresenceTracker(options => options.NodePort = 0);
+        builder.Services.AddAkka("mine", (akka, services) =>
         {
-            services.GetRequiredService<Tracker>();
-            akka.WithPresenceTracker();
+            services.GetRequiredService<IHubContext<PresenceTracker.SignalR.Hubs.PresenceHub>>();
+            akka.AddHocon(Quiet, HoconAddMode.Prepend).WithActors((_, _) => known = services.GetRequiredService<Tracker>());
+            if (hasIntegration)
+                akka.WithPresenceTracker();
         });
+        using var host = builder.Build();
 
-        var rejected = await Assert.ThrowsAsync<InvalidOperationException>(() => host.StartAsync());
+        await host.StartAsync().InTime();
 
-        Assert.Contains("Resolve Tracker in WithActors(...)", rejected.Message, StringComparison.Ordinal);
+        Assert.Same(host.Services.GetRequiredService<Tracker>(), known);
+        await host.StopAsync().InTime();
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Blazor;
@@ -45,7 +44,7 @@ public sealed class CircuitPresenceTests : WebServerTest
         page.Presence.Removed += (topic, reason) => removals.Writer.TryWrite((topic, reason));
         await page.ConnectAsync();
         await page.Presence.JoinAsync(Room);
-        var moderator = _application.GetRequiredService<HubPresence>();
+        var moderator = _application.GetRequiredService<Tracker>();
 
         await moderator.DisconnectAsync("ann", "please read the rules");
         Assert.Equal((Room, "please read the rules"), await removals.Reader.ReadAsync().AsTask().InTime());

@@ -86,7 +86,7 @@ public sealed class ViewComponentTests : WebServerTest
     {
         var (app, page) = await OpenAsync(isBrowser: false);
 
-        await app.Presence.DisconnectAsync("ann", "Members only.");
+        await app.Tracker.DisconnectAsync("ann", "Members only.");
 
         await page.ShowsOnlyAsync($"{Alert}keys(bob=1) page(bob=1,cat=2 of 2) counts(2)");
     }

@@ -71,23 +71,6 @@ public sealed class ManualContentTests
             )
         );
 
-    [Fact]
-    public void Guides_and_samples_use_only_the_recommended_calls()
-    {
-        var table = Repository.Read("docs", "getting-started", "common-tasks.md").Split("## Alternatives")[1].Split("## ")[0];
-        var alternatives = Regex
-            .Matches(table, @"(?m)(?<=^\|[^|]*)`(Hub)?([\w.]+)`")
-            .Select(name => Regex.Escape(name.Groups[2].Value))
-            .ToList();
-        var samples = Repository
-            .SourceFiles()
-            .Where(file => file.StartsWith("samples/", StringComparison.Ordinal))
-            .Concat(Directory.EnumerateFiles(Path.Combine(Repository.Root, "samples", "TeamChat", "Web", "src")));
-
-        Assert.Contains("countOnly", alternatives);
-        Assert.Empty(Find(Guides.Concat(samples), $@"(?i)({string.Join('|', alternatives)})\b"));
-    }
-
     /// <summary>A registry shows a README without the repository around it.</summary>
     [Fact]
     public void Package_READMEs_have_no_relative_links()

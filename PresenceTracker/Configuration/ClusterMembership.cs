@@ -27,7 +27,7 @@ internal static class ClusterMembership
         List<ConfigurationFault> faults
     )
     {
-        // Release 0.1 did not detect a provider set by Akka.Hosting, so its users configured seeds. Those nodes keep using them.
+        // With a provider set by Akka.Hosting, seeds or discovery settings alone select the tracker's own membership.
         var hasOwnDiscovery = settings.MembershipKind == "auto" && !HasProvider(config) && settings.DiscoverySettings().Any();
         var isInCluster = hasProvider && settings.MembershipKind != "own" && !hasOwnDiscovery;
         if (!hasProvider && settings.MembershipKind == "akka-cluster")

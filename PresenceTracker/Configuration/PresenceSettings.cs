@@ -90,7 +90,6 @@ public sealed partial class PresenceSettings
         PresencesMax = reader.Integer("limits.presences", 0, int.MaxValue);
         BansBytesMax = reader.Bytes("limits.bans-size", 16 * 1024, 1024 * 1024 * 1024);
 
-        MessagePort = reader.Integer("message-port", 0, ushort.MaxValue);
         MessageBytesMax = reader.Bytes("messages.size", 1024, WireLimits.TopicMessageBytesMax);
         MessageSendQueueBytesMax = reader.BytesOrAuto("messages.send-queue", 8 << 20, 1 << 30)
             ?? Math.Min(64 << 20, MemoryBudget.Fit(256 << 20));
@@ -319,12 +318,6 @@ public sealed partial class PresenceSettings
     /// bans.
     /// </summary>
     public int BansBytesMax { get; }
-
-    /// <summary>
-    /// Has no effect, and exists only for compatibility. Application messages use the same port as all other traffic between nodes. 0 to
-    /// 65,535. Default: 0.
-    /// </summary>
-    public int MessagePort { get; }
 
     /// <summary>The maximum size of a message payload in bytes. 1 KiB to 16 MiB. Default: 1 MiB.</summary>
     public int MessageBytesMax { get; }

@@ -135,13 +135,16 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
 
     /// <summary>Sets each public property that has a valid value. Like .NET's binder, it adds items to a list.</summary>
     /// <param name="keyOf">Returns the key of the property with the given name.</param>
-    public void SetProperties(object options, Func<string, string> keyOf)
+    public void SetProperties(object options, Func<string, string?> keyOf)
     {
         foreach (var property in options.GetType().GetProperties())
         {
+            if (keyOf(property.Name) is not { } key)
+                continue;
+
             if (property.GetValue(options) is List<string> list)
-                list.AddRange(List(keyOf(property.Name), "names separated by commas, without brackets or double quotes", NameOf));
-            else if (OfType(keyOf(property.Name), property.PropertyType) is { } value)
+                list.AddRange(List(key, "names separated by commas, without brackets or double quotes", NameOf));
+            else if (OfType(key, property.PropertyType) is { } value)
                 property.SetValue(options, value);
         }
     }

@@ -200,13 +200,6 @@ internal static partial class NodeLog
     public static partial void LastSeenTimedOut(this ILogger log);
 
     [LoggerMessage(
-        1055,
-        LogLevel.Warning,
-        "presence.message-port (--message-port) is ignored, because messages use the node port. Remove the setting and close port {Port}."
-    )]
-    public static partial void MessagePortIgnored(this ILogger log, int? port);
-
-    [LoggerMessage(
         1056,
         LogLevel.Warning,
         "The link to node {Node} is broken: the node is not down, but it does not respond to this node. "

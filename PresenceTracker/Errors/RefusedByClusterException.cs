@@ -13,7 +13,7 @@ public sealed class RefusedByClusterException(string reason) : PresenceException
     /// <summary>The error message from the node that rejected the request.</summary>
     public string Reason { get; } = reason;
 
-    // The gateway's protocol has no error codes, so the code is derived from texts that are fixed for released clients.
+    // The gateway's protocol has no error codes, so the code is derived from the node's text.
     private protected override PresenceErrorCode DefaultCode =>
         Reason == TokenRequired ? PresenceErrorCode.Unauthenticated
         : Reason.StartsWith("banned ", StringComparison.Ordinal) ? PresenceErrorCode.Banned

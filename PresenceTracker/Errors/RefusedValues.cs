@@ -27,7 +27,6 @@ public sealed class LimitExceededException(string limit, string value, string al
     /// <summary>Whether the same call can succeed if you retry it later, as with rate limits and full queues.</summary>
     public bool IsTemporary { get; init; }
 
-    // Clients of 0.2 recognize a limit by "(option: ".
     public override string Message =>
         Code switch
         {

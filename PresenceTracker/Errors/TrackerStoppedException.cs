@@ -21,7 +21,6 @@ public class TrackerStoppedException(string reason) : PresenceException(MessageO
 
     internal OperationCanceledException ToCancellation() => new("The call was canceled because the node is stopping.", this);
 
-    // Released clients recognize the error by "the presence tracker has stopped".
     private static string MessageOf(string reason) =>
         reason switch
         {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -16,29 +15,20 @@ namespace PresenceTracker.Hosting;
 /// </summary>
 internal sealed partial class ApplicationNode(IServiceCollection registered)
 {
-    // Akka.Hosting runs the callback of AddAkka(...) in the factory of this service.
-    private const string AkkaBuilderTypeName = "Akka.Hosting.AkkaConfigurationBuilder";
-
     // The actor systems that must not start a tracker, because their application already has a separate one.
     private static readonly ConditionalWeakTable<ActorSystem, object> WithoutTracker = [];
 
-    // The separate node, if it had to start while the application's actor system was still being configured.
-    private PresenceNode? _earlyNode;
+    // Needs no lock, because the container runs the factory of a singleton under its own.
+    private bool _isResolvingSystem;
 
     /// <exception cref="PresenceConfigurationException">
     /// The configuration is invalid, or options are set although the tracker runs in the application's actor system.
     /// </exception>
+    /// <exception cref="InvalidOperationException">The code that creates the application's actor system needs the tracker.</exception>
     public PresenceNode Start(IServiceProvider services)
     {
         var options = services.GetRequiredService<IOptions<PresenceTrackerOptions>>().Value;
-        if (IsInsideSystemFactory())
-        {
-            // The code that configures the actor system needs the tracker now, so the tracker cannot run in that system.
-            return _earlyNode ??= StartSeparateNode(options, services, providesTracker: false);
-        }
-
-        // The factory of the actor system may ask for the tracker, which calls this method again.
-        if (ContainerInternals.GetServiceAllowingReentry<ActorSystem>(services) is { } system && _earlyNode is null)
+        if (ResolveSystem(services) is { } system)
         {
             // Mark the system before checking it. If a tracker starts there concurrently, at least one side detects the other.
             WithoutTracker.AddOrUpdate(system, system.Name);
@@ -51,25 +41,7 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
             }
         }
 
-        return _earlyNode ?? StartSeparateNode(options, services, ProvidesTrackerService());
-    }
-
-    /// <summary>Checks at host startup that a node started before the application's actor system is still the only tracker.</summary>
-    /// <exception cref="InvalidOperationException">The actor system has a tracker too.</exception>
-    public void CheckSingleTracker(IServiceProvider services)
-    {
-        if (_earlyNode is not null && services.GetService<ActorSystem>() is { } system)
-        {
-            WithoutTracker.AddOrUpdate(system, system.Name);
-            if (system.HasExtension<PresenceTrackerExtension>())
-            {
-                throw new InvalidOperationException(
-                    $"Two presence trackers were started: one by the actor system {system.Name}, and one because the AddAkka(...) "
-                        + $"callback resolved {nameof(Tracker)} before that system existed. "
-                        + $"Resolve {nameof(Tracker)} in WithActors(...) instead, which runs later."
-                );
-            }
-        }
+        return StartSeparateNode(options, services, ProvidesTrackerService());
     }
 
     /// <exception cref="PresenceConfigurationException">The application that the system belongs to has a tracker already.</exception>
@@ -161,25 +133,26 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
         registered.Last(service => service.ServiceType == typeof(Tracker) && !service.IsKeyedService).ImplementationFactory?.Method.Module
         == typeof(ApplicationNode).Module;
 
-    /// <summary>
-    /// Whether this thread is inside the factory of the application's actor system. Resolving the system there would run the factory again.
-    /// </summary>
-    /// <remarks>
-    /// Applications written for earlier releases may resolve the tracker there. The container does not report a resolution in progress, and
-    /// wrapping the registration would work only if AddAkka is called before AddPresenceTracker, so this inspects the stack.
-    /// </remarks>
-    private bool IsInsideSystemFactory()
+    // The container of .NET 10 does not detect a cycle through factories, and would hang.
+    private ActorSystem? ResolveSystem(IServiceProvider services)
     {
-        // Compares tokens, because a method of a generic type has a different MethodInfo on the stack. Dynamic methods have no token.
-        var factories = registered
-            .Where(service => service.ServiceType == typeof(ActorSystem) || service.ServiceType.FullName == AkkaBuilderTypeName)
-            .Select(service => service.IsKeyedService ? null : service.ImplementationFactory?.Method)
-            .Select(factory => (factory?.Module, factory?.MetadataToken))
-            .ToHashSet();
-        return factories.Count > 0 && new StackTrace().GetFrames().Any(IsFactory);
+        if (_isResolvingSystem)
+        {
+            throw new InvalidOperationException(
+                $"The AddAkka(...) callback resolves {nameof(Tracker)}, or a service that needs it, before the actor system exists. "
+                    + "Resolve it in WithActors(...) instead, which runs later."
+            );
+        }
 
-        bool IsFactory(StackFrame frame) =>
-            frame.GetMethod() is { DeclaringType: not null } method && factories.Contains((method.Module, method.MetadataToken));
+        _isResolvingSystem = true;
+        try
+        {
+            return services.GetService<ActorSystem>();
+        }
+        finally
+        {
+            _isResolvingSystem = false;
+        }
     }
 
     // The options only apply to an actor system that we create. Reject them instead of silently ignoring them.

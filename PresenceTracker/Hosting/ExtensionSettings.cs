@@ -64,11 +64,6 @@ internal static class ExtensionSettings
             log.ReceptionistRoleMissing(PresenceConfig.ReceptionistLine(settings.ClusterRole));
         }
 
-        if (settings.MessagePort != 0)
-        {
-            log.MessagePortIgnored(settings.MessagePort);
-        }
-
         // These settings accept any text, so the quotes pass validation. Nodes with and without them would reject each other.
         foreach (var key in (string[])["presence.cluster-name", "presence.token", "presence.previous-token"])
         {

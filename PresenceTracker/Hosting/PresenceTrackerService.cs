@@ -29,7 +29,6 @@ internal sealed class PresenceTrackerService(
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         var node = _node ??= NodeOf(services);
-        services.GetRequiredService<ApplicationNode>().CheckSingleTracker(services);
         services.GetRequiredService<CallbackLifetimes>().WarnOfUnusedHandlers();
 
         // The server must not accept a banned user just after a restart.

@@ -22,7 +22,6 @@ public sealed class TopicMessage(string topic, string name, ReadOnlyMemory<byte>
     public string Name { get; } = name;
 
     /// <summary>The content of the message, as UTF-8 encoded JSON.</summary>
-    /// <remarks>Releases before 0.4 serialized it as Base64. Read such data with <see cref="Base64TopicMessageConverter"/>.</remarks>
     [JsonConverter(typeof(PayloadJsonConverter))]
     public ReadOnlyMemory<byte> Payload { get; } = payload;
 

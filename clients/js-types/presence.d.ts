@@ -12,9 +12,6 @@ export interface PresenceEvents<TMeta extends object = AnyMeta> {
     messagesMissed: (topic: string) => void;
     status: (status: SubscriptionStatus, error: RefusedError | undefined) => void;
 }
-type FeedOptions = {
-    countOnly?: boolean | undefined;
-};
 /**
  * The list of one topic, and this client's own presence in it. The API follows phoenix.js, except that a changed meta is reported only to
  * `onUpdate`. Each `on` method has one callback; setting another replaces it. `state` is already up to date when a callback runs.
@@ -26,7 +23,7 @@ export declare class Presence<TMeta extends object = AnyMeta, TMessages extends 
     constructor(client: PresenceClient, topic: string);
     /** The presences in the topic, by key. Do not modify it. It is empty until the first state arrives, and after `leave`. */
     get state(): Entries<TMeta>;
-    /** The number of keys in the topic. Also available with `countOnly`. */
+    /** The number of keys in the topic. */
     get count(): number;
     /** Whether the list and the messages are up to date. It is `ended` after `leave`, and after the client's `stop`. */
     get status(): SubscriptionStatus;
@@ -68,17 +65,15 @@ export declare class Presence<TMeta extends object = AnyMeta, TMessages extends 
     list(): Entry<TMeta>[];
     list<T>(by: (key: string, entry: Entry<TMeta>) => T): T[];
     /**
-     * Joins the topic. Waits for a connection if there is none, and then for the first list or count.
+     * Joins the topic. Waits for a connection if there is none, and then for the first list.
      * @param key Omit it to use the id of the authenticated user.
-     * @param countOnly Receive only `count`, by default at most once per second, instead of the list. Prefer `track` with
-     * `client.watchCounts`. It requires permission to list the topic.
      * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the join.
      */
-    join(key?: string | null, meta?: TMeta, { countOnly, ...others }?: FeedOptions): Promise<string>;
-    /** Like `join`, but receives neither the list nor the count, so `state` stays empty. Use a view to show some of the users. */
+    join(key?: string | null, meta?: TMeta): Promise<string>;
+    /** Like `join`, but does not receive the list, so `state` stays empty. Use a view to show some of the users. */
     track(key?: string | null, meta?: TMeta): Promise<string>;
     /** Receives the topic's list without being listed, until you call `leave`. Otherwise the same as `join`. */
-    watch({ countOnly, ...others }?: FeedOptions): Promise<void>;
+    watch(): Promise<void>;
     /**
      * Replaces this client's meta with a value, or with the result of a function that receives the latest meta. If the client is
      * disconnected, it rejoins with the new meta.
@@ -88,4 +83,3 @@ export declare class Presence<TMeta extends object = AnyMeta, TMessages extends 
     /** Leaves immediately, and calls no more callbacks. If the client is disconnected, the presence ends after the leave grace. */
     leave(): Promise<void>;
 }
-export {};

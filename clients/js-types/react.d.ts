@@ -30,8 +30,6 @@ export interface UsePresenceOptions<TMeta extends object = AnyMeta> {
     meta?: TMeta | undefined;
     /** Receive the list without being listed. */
     watchOnly?: boolean | undefined;
-    /** Receive only `count`, and leave `users` empty. Prefer `useTrackPresence` with `usePresenceCounts`. */
-    countOnly?: boolean | undefined;
 }
 export interface UseMessagesOptions {
     /**
@@ -57,8 +55,8 @@ export declare function PresenceProvider(props: PresenceProviderProps<TokenCallb
  * Joins a topic while the component is mounted, and returns its users. Components that use the same topic share one presence, which has
  * the `key` and the `meta` that were set last. On the server and during hydration, the result is empty and `isLoading` is true.
  */
-export declare function usePresence<TMeta extends object = AnyMeta>(topic: string, { key, meta, watchOnly, countOnly, ...others }?: UsePresenceOptions<TMeta>): TopicSnapshot<TMeta>;
-/** Joins a topic like `usePresence`, but receives neither its list nor its count. */
+export declare function usePresence<TMeta extends object = AnyMeta>(topic: string, { key, meta, watchOnly, ...others }?: UsePresenceOptions<TMeta>): TopicSnapshot<TMeta>;
+/** Joins a topic like `usePresence`, but does not receive its list. */
 export declare function useTrackPresence<TMeta extends object = AnyMeta>(topic: string, { key, meta, ...others }?: Pick<UsePresenceOptions<TMeta>, "key" | "meta">): SubscriptionState;
 /**
  * Returns a range of a topic's users in the server's order, without joining it. The range can change with every scroll event. The previous
@@ -79,8 +77,6 @@ export declare function usePresenceList<TMeta extends object = AnyMeta>(topic: s
 export declare function usePresenceKeys<TMeta extends object = AnyMeta>(topic: string, keys: readonly string[]): KeysSnapshot<TMeta>;
 /** Returns the sizes of several topics, without joining them. The array does not need to be memoized. */
 export declare function usePresenceCounts<TMeta extends object = AnyMeta>(topics: readonly string[], options?: CountsOptions): CountsSnapshot<TMeta>;
-/** Returns the number of users in a topic, without joining it or receiving its list. Prefer `usePresenceCounts`. */
-export declare function usePresenceCount(topic: string): Omit<TopicSnapshot, "users">;
 /**
  * Calls `onMessage` for each message with this name in the topic, including your own, while the component is mounted. It does not join the
  * topic. The callbacks do not need to be memoized.

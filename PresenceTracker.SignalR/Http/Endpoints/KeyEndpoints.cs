@@ -25,5 +25,5 @@ internal static class KeyEndpoints
 }
 
 /// <param name="Topics">In ordinal order.</param>
-/// <param name="LastSeen">As <see cref="Tracker.LastSeen"/>.</param>
+/// <param name="LastSeen">As <c>Tracker.LastSeenAsync</c>.</param>
 internal sealed record KeyTopicList(string Key, IReadOnlyList<string> Topics, DateTimeOffset? LastSeen);

@@ -7,7 +7,7 @@ namespace PresenceTracker.SignalR.Http;
 
 /// <summary>
 /// HTTP routes that reject any request without the API key, and so every request if no key is set (except on an open standalone server).
-/// They are newer than release 0.4: an application without a key that guards each older route itself would expose them by upgrading.
+/// An application that has no key, and guards the routes that it knows one by one, therefore cannot expose these by accident.
 /// </summary>
 internal static class BackendOnlyRoutes
 {

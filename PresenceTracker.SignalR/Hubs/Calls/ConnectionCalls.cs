@@ -27,7 +27,7 @@ internal sealed class ConnectionCalls(HubClient client)
 
     public HubClient Client => client;
 
-    /// <summary>Rate limits for the extra authorizer calls of <see cref="OlderCallCheck"/>, so that a call is not counted twice.</summary>
+    /// <summary>Rate limits for the extra authorizer calls of <see cref="BasicCallCheck"/>, so that a call is not counted twice.</summary>
     public SessionLimits CheckLimits =>
         LazyInitializer.EnsureInitialized(ref _checkLimits, () => new(client.Session.Registry.Options, client.Session.Registry.Time));
 

@@ -18,9 +18,9 @@ internal sealed record HubRoute(PresenceMethod Method, bool MayOverlap, HubPipel
 /// unique name (no overloads) and a row in <c>PresenceMethods</c>, and must return a <c>Task</c> or <c>Task&lt;T&gt;</c>.
 /// </summary>
 /// <remarks>
-/// An application guards presence with hub filters, or by overriding methods such as <c>Join</c>. Later releases have added methods that
-/// give the same access, such as <c>TrackPresence</c>. An application that predates them does not guard them, so clients could use them to
-/// bypass its checks. The routes prevent that. <see cref="PresenceMethods"/> lists the older methods that each newer one stands for.
+/// An application guards presence with hub filters, or by overriding methods. A rule for a <em>basic method</em>, such as <c>Join</c>, also
+/// guards the methods that give the same access, such as <c>TrackPresence</c>, so that clients cannot use those to bypass it.
+/// <see cref="PresenceMethods"/> lists the basic methods that each method stands for.
 /// </remarks>
 internal sealed class HubRoutes
 {
@@ -54,7 +54,7 @@ internal sealed class HubRoutes
 
     // The token arrives in a wrapper that keeps it out of SignalR's log.
     private static async ValueTask<object?> RenewTokenAsync(HubInvocationContext call) =>
-        await ((PresenceHub)call.Hub).RenewPresenceToken(MethodAliasProtocol.TokenOf(call.HubMethodArguments[0])).ConfigureAwait(false);
+        await ((PresenceHub)call.Hub).RenewPresenceToken(TokenRedactingProtocol.TokenOf(call.HubMethodArguments[0])).ConfigureAwait(false);
 
     private HubRoute RouteOf(MethodInfo method, PresenceHubOptions options)
     {
@@ -70,34 +70,27 @@ internal sealed class HubRoutes
         // Code written for one call at a time can be bypassed by concurrent calls, for example if it counts a connection's rooms.
         var runsApplicationCode = _filters.InterceptCalls || IsOverridden(method.Name);
         var mayOverlap = !runsApplicationCode || options.AllowConcurrentHubCode;
-        return new(rules, mayOverlap, OlderGuardsOf(method.Name, rules) ?? OwnFiltersOf(method))
+        return new(rules, mayOverlap, BasicGuardsOf(method.Name, rules))
         {
             MayMerge = method.Name == nameof(PresenceHub.Update) && !runsApplicationCode,
         };
     }
 
-    /// <summary>Protects a newer method with what the application has put in front of the older methods that it stands for.</summary>
+    /// <summary>Protects a method with what the application has put in front of the basic methods that it stands for.</summary>
     /// <returns>Null if there is nothing to apply.</returns>
-    private HubPipeline? OlderGuardsOf(string name, PresenceMethod rules)
+    private HubPipeline? BasicGuardsOf(string name, PresenceMethod rules)
     {
-        // A hub that overrides a newer method knows about it, and guards it itself.
-        if (rules.ToOlderCalls is null || IsOverridden(name))
+        // A hub that overrides the method guards it itself.
+        if (rules.ToBasicCalls is null || IsOverridden(name))
             return null;
 
         // The checks in an override cannot be run without its effects, so reject the call. This also covers [Authorize] on an override.
-        if (Array.Find(rules.StandsFor, IsOverridden) is { } older)
-            return _ => throw Refusal.Invalid($"This hub overrides {older}, so it must also override {name} to offer it.").ToHubException();
+        if (Array.Find(rules.StandsFor, IsOverridden) is { } basic)
+            return _ => throw Refusal.Invalid($"This hub overrides {basic}, so it must also override {name} to offer it.").ToHubException();
 
-        // Filters can be asked without running the older methods: they see the older calls first, and then the call itself.
+        // Filters can be asked without running the basic methods: they see the basic calls first, and then the call itself.
         return _filters.InterceptCalls ? call => new(new StandInCall(call, rules, _filters, _methods).RunAsync()) : null;
     }
-
-    /// <summary>
-    /// Runs the filters in place of SignalR for a method that has an alias (a <see cref="HubMethodNameAttribute"/>). SignalR would not find
-    /// such a method after a filter has replaced the call's context.
-    /// </summary>
-    private HubPipeline? OwnFiltersOf(MethodInfo method) =>
-        MethodAliasProtocol.HasAlias(method) ? call => new(_filters.RunAsync(call, InvokeAsync)) : null;
 
     private bool IsOverridden(string name) => _methods[name].DeclaringType != typeof(PresenceHub);
 }

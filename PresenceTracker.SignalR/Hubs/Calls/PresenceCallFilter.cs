@@ -48,8 +48,8 @@ internal sealed class PresenceCallFilter(IServiceProvider services, SignalRInter
         var connection = ConnectionCalls.Of(call.Context);
         connection.Client.Identity.UpdateContextUser(call.Context, internals);
 
-        // An application's filters may know only the hub methods of an earlier release. For a method that was added since, route.Run
-        // replaces SignalR's pipeline (next) with one that first shows those filters the equivalent older call, or rejects the call.
+        // An application's filters may guard only the basic methods. For a method that gives the same access, route.Run replaces
+        // SignalR's pipeline (next) with one that first shows those filters the equivalent basic call, or rejects the call.
         var routes = _routesByHub.GetOrAdd(call.HubMethod.ReflectedType!, static (hub, filter) => filter.CreateRoutes(hub), this);
         var route = routes.Find(call.HubMethod);
         var run = route?.Run ?? next;

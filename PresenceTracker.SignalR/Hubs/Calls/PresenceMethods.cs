@@ -2,7 +2,6 @@ using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
 using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Feeds;
-using PresenceTracker.SignalR.Hubs.Protocols;
 using PresenceTracker.Views;
 
 namespace PresenceTracker.SignalR.Hubs.Calls;
@@ -13,13 +12,13 @@ internal sealed record HubCall(string Method, params object?[] Arguments);
 /// <param name="Subjects">A call's ordering keys, such as its topic. Calls that share one run in order. Null waits for all calls.</param>
 internal sealed record PresenceMethod(Func<IReadOnlyList<object?>, object?[]>? Subjects)
 {
-    /// <summary>Older methods that give the same access. An application written for an earlier release guards only those.</summary>
+    /// <summary>The basic methods that give the same access. An application's rules for those also guard this one.</summary>
     public string[] StandsFor { get; init; } = [];
 
-    /// <summary>Translates a call into the equivalent older calls. They never run, and are only shown to the hub's filters.</summary>
-    public Func<HubInvocationContext, HubCall[]>? ToOlderCalls { get; init; }
+    /// <summary>Translates a call into the equivalent basic calls. They never run, and are only shown to the hub's filters.</summary>
+    public Func<HubInvocationContext, HubCall[]>? ToBasicCalls { get; init; }
 
-    /// <summary>Whether our clients retry with the older method if this one fails with <c>InvalidRequest</c>.</summary>
+    /// <summary>Whether our clients retry with the basic method if this one fails with <c>InvalidRequest</c>.</summary>
     public bool HasFallback { get; init; }
 
     /// <summary>Whether the call changes a presence.</summary>
@@ -30,11 +29,14 @@ internal sealed record PresenceMethod(Func<IReadOnlyList<object?>, object?[]>? S
 }
 
 /// <summary>
-/// The rules for every method of <see cref="PresenceHub"/>. An application's hub filters may know only older methods, so a newer call is
-/// also shown to them as older calls that read as much. A view is a live query for some keys of a topic, a page of it, or topics' counts.
+/// The rules for every method of <see cref="PresenceHub"/>. A hub filter may guard only the basic methods, so any other call is also shown
+/// to it as basic calls that read as much. A view is a live query for some keys of a topic, a page of it, or topics' counts.
 /// </summary>
 internal static class PresenceMethods
 {
+    // No hub has this method. Our clients call it to check that the server responds.
+    private const string Probe = "presence.probe";
+
     private static readonly PresenceMethod OfTopic = new(arguments => [arguments[0]]);
     private static readonly PresenceMethod OfKeys = new(_ => [Subject.Keys]);
     private static readonly PresenceMethod OfConnection = new(Subjects: null) { ManagesConnection = true };
@@ -74,25 +76,25 @@ internal static class PresenceMethods
             [nameof(PresenceHub.TrackPresence)] = OfTopic with
             {
                 StandsFor = [nameof(PresenceHub.Join)],
-                ToOlderCalls = call => [new(nameof(PresenceHub.Join), call.HubMethodArguments.ToArray())],
+                ToBasicCalls = call => [new(nameof(PresenceHub.Join), call.HubMethodArguments.ToArray())],
                 HasFallback = true,
                 IsWrite = true,
             },
             [nameof(PresenceHub.WatchPresenceKeys)] = OfKeys with
             {
                 StandsFor = [nameof(PresenceHub.SubscribeKeys)],
-                ToOlderCalls = call => [new(nameof(PresenceHub.SubscribeKeys), KeysOfPart(call))],
+                ToBasicCalls = call => [new(nameof(PresenceHub.SubscribeKeys), KeysOfPart(call))],
                 HasFallback = true,
             },
             [nameof(PresenceHub.WatchPresenceView)] = new(SubjectsOfView)
             {
                 StandsFor = [nameof(PresenceHub.Watch), nameof(PresenceHub.WatchCount), nameof(PresenceHub.List)],
-                ToOlderCalls = call => WatchCallsOf(call.HubMethodArguments[0], (JsonElement)call.HubMethodArguments[1]!),
+                ToBasicCalls = call => WatchCallsOf(call.HubMethodArguments[0], (JsonElement)call.HubMethodArguments[1]!),
             },
         };
 
     public static UserSends UserSends { get; } =
-        new(ByName.Keys.Except([nameof(PresenceHub.SendToTopic)]), MethodAliasProtocol.Prefix, nameof(PresenceHub.Update));
+        new([.. ByName.Keys.Except([nameof(PresenceHub.SendToTopic)]), Probe], nameof(PresenceHub.Update));
 
     /// <returns>The topic that a watch or a page reads; null for other arguments.</returns>
     public static string? TopicOf(IReadOnlyList<object?> arguments) =>

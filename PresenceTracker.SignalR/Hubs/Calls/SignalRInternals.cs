@@ -9,7 +9,7 @@ namespace PresenceTracker.SignalR.Hubs.Calls;
 /// Every private member of SignalR that this package uses. A member is null if this version of ASP.NET Core does not have it. Only a
 /// <see cref="PresenceHub"/> needs them, so <see cref="Check"/> runs when one is mapped.
 /// </summary>
-/// <param name="Filters">The filters of a hub. Those written for an earlier release must also guard the newer hub methods.</param>
+/// <param name="Filters">The filters of a hub. A rule for a basic method must also guard the methods that give the same access.</param>
 /// <param name="User">
 /// The field behind <c>Context.User</c>, which must have the claims of the latest token. It is in the connection in .NET 10, and in the
 /// call's context in .NET 11.

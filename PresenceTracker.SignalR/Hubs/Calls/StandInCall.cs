@@ -7,13 +7,13 @@ using Microsoft.Extensions.Logging;
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
 /// <summary>
-/// Runs one call of a newer hub method (<c>TrackPresence</c>) so that an application's hub filters, which may know only the equivalent
-/// older methods (<c>Join</c>), still guard it. A <em>pass</em> is one run through the filters. Each equivalent older call gets a pass,
+/// Runs one call of a hub method (<c>TrackPresence</c>) so that an application's hub filters, which may guard only the equivalent
+/// basic methods (<c>Join</c>), still guard it. A <em>pass</em> is one run through the filters. Each equivalent basic call gets a pass,
 /// whose method never runs. Then the real call gets its own pass, and its method runs if the filters have let every pass through.
 /// </summary>
 /// <remarks>
-/// Filters can act on a call's result, so an older pass needs one. For a write, it waits inside the filters for the real outcome. A read
-/// can succeed in part, so each older pass ends at once with the authorizer's answer for that call, from <see cref="OlderCallCheck"/>.
+/// Filters can act on a call's result, so a basic pass needs one. For a write, it waits inside the filters for the real outcome. A read
+/// can succeed in part, so each basic pass ends at once with the authorizer's answer for that call, from <see cref="BasicCallCheck"/>.
 /// </remarks>
 internal sealed partial class StandInCall(
     HubInvocationContext call,
@@ -22,18 +22,18 @@ internal sealed partial class StandInCall(
     IReadOnlyDictionary<string, MethodInfo> hubMethods
 )
 {
-    // Applies while an older pass of a write waits inside the filters. A filter that holds a lock during each call would deadlock then.
+    // Applies while a basic pass of a write waits inside the filters. A filter that holds a lock during each call would deadlock then.
     private static readonly TimeSpan PassTimeout = TimeSpan.FromSeconds(5);
 
     private readonly TaskCompletionSource<object?> _outcome = new();
-    private readonly List<Task> _olderPasses = [];
+    private readonly List<Task> _basicPasses = [];
 
     public async Task<object?> RunAsync()
     {
         var running = RunPassesAsync();
         await ((Task)running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _outcome.SetFromTask(running);
-        await Task.WhenAll([.. _olderPasses, _outcome.Task]).ConfigureAwait(false);
+        await Task.WhenAll([.. _basicPasses, _outcome.Task]).ConfigureAwait(false);
         return await running.ConfigureAwait(false);
     }
 
@@ -47,36 +47,36 @@ internal sealed partial class StandInCall(
             _ => Equals(left, right),
         };
 
-    [LoggerMessage(3220, LogLevel.Warning, "A hub filter failed for {Method}, so the client is asked to call {OlderMethod} instead")]
-    private static partial void LogFilterFailed(ILogger logger, Exception exception, string method, string olderMethod);
+    [LoggerMessage(3220, LogLevel.Warning, "A hub filter failed for {Method}, so the client is asked to call {BasicMethod} instead")]
+    private static partial void LogFilterFailed(ILogger logger, Exception exception, string method, string basicMethod);
 
     private async Task<object?> RunPassesAsync()
     {
         List<HubCall> allowed = [];
-        var olderCalls = method.ToOlderCalls!(call);
-        var check = method.IsWrite ? null : new OlderCallCheck(ConnectionCalls.Of(call.Context), olderCalls);
-        foreach (var older in olderCalls)
+        var basicCalls = method.ToBasicCalls!(call);
+        var check = method.IsWrite ? null : new BasicCallCheck(ConnectionCalls.Of(call.Context), basicCalls);
+        foreach (var basic in basicCalls)
         {
             var arrived = new TaskCompletionSource<HubInvocationContext>();
-            var pass = RunOlderPassAsync(older, check, arrived);
+            var pass = RunBasicPassAsync(basic, check, arrived);
             var filtered = await WaitForFiltersAsync(pass, arrived).ConfigureAwait(false)
-                ?? throw Unsupported($"A hub filter did not pass on {older.Method}");
+                ?? throw Unsupported($"A hub filter did not pass on {basic.Method}");
             if (method.IsWrite)
-                _olderPasses.Add(pass);
+                _basicPasses.Add(pass);
             else
                 await pass.ConfigureAwait(false);
             allowed.Add(new(filtered.HubMethodName, filtered.HubMethodArguments.ToArray()));
         }
 
-        var result = await RunOwnPassAsync(rewritten: AreEqual(allowed, method.ToOlderCalls(call)) ? null : allowed).ConfigureAwait(false);
+        var result = await RunOwnPassAsync(rewritten: AreEqual(allowed, method.ToBasicCalls(call)) ? null : allowed).ConfigureAwait(false);
         // If a read of several users (keys) was allowed only for some, the filters saw it fail. Show them a successful call for those.
         if (check?.FindAllowedPart() is { } part)
-            await RunOlderPassAsync(part, check, arrived: new()).ConfigureAwait(false);
+            await RunBasicPassAsync(part, check, arrived: new()).ConfigureAwait(false);
         return result;
     }
 
     /// <param name="arrived">Receives the call when it has passed the last filter. Canceled if the wait for that has ended.</param>
-    private async Task RunOlderPassAsync(HubCall older, OlderCallCheck? check, TaskCompletionSource<HubInvocationContext> arrived)
+    private async Task RunBasicPassAsync(HubCall basic, BasicCallCheck? check, TaskCompletionSource<HubInvocationContext> arrived)
     {
         // Filters expect a scope for each call, for example to begin a transaction in.
         var scope = call.ServiceProvider.CreateAsyncScope();
@@ -85,7 +85,7 @@ internal sealed partial class StandInCall(
         try
         {
             await filters
-                .RunAsync(new(call.Context, scope.ServiceProvider, call.Hub, hubMethods[older.Method], older.Arguments), AnswerAsync)
+                .RunAsync(new(call.Context, scope.ServiceProvider, call.Hub, hubMethods[basic.Method], basic.Arguments), AnswerAsync)
                 .ConfigureAwait(false);
         }
         catch (Exception) when (refusal is not null)
@@ -101,13 +101,13 @@ internal sealed partial class StandInCall(
 
             var presence = call.ServiceProvider.GetRequiredService<HubPresence>();
             refusal = await presence
-                .CallAsync(call.Context, (PresenceMethods.TopicOf(older.Arguments), null), () => check.RefusalOfAsync(filtered))
+                .CallAsync(call.Context, (PresenceMethods.TopicOf(basic.Arguments), null), () => check.RefusalOfAsync(filtered))
                 .ConfigureAwait(false);
             return refusal is null ? null : throw refusal.ToHubException();
         }
     }
 
-    /// <param name="rewritten">The older calls, if a filter has changed their arguments. The real call must then be changed alike.</param>
+    /// <param name="rewritten">The basic calls, if a filter has changed their arguments. The real call must then be changed alike.</param>
     private async Task<object?> RunOwnPassAsync(List<HubCall>? rewritten)
     {
         var arrived = new TaskCompletionSource<HubInvocationContext>();
@@ -116,14 +116,14 @@ internal sealed partial class StandInCall(
             // The await throws if WaitForFiltersAsync has timed out and canceled the task, so that the method does not run late.
             arrived.TrySetResult(filtered);
             await arrived.Task.ConfigureAwait(false);
-            if (rewritten is not null && !AreEqual(rewritten, method.ToOlderCalls!(filtered)))
+            if (rewritten is not null && !AreEqual(rewritten, method.ToBasicCalls!(filtered)))
                 throw Unsupported($"A hub filter changes the arguments of {rewritten[0].Method}");
 
             return await HubRoutes.InvokeAsync(filtered).ConfigureAwait(false);
         });
 
-        // Filters that reject only the newer method may not know it. With HasFallback, "invalid request" makes the client retry with the
-        // older one. The library's own errors (the types nested in CodedHubExceptions) already have a code, and pass unchanged.
+        // Filters that reject only the real method may not know it. With HasFallback, "invalid request" makes the client retry with the
+        // basic one. The library's own errors (the types nested in CodedHubExceptions) already have a code, and pass unchanged.
         try
         {
             if (await WaitForFiltersAsync(pass, arrived).ConfigureAwait(false) is null && method.HasFallback)
@@ -146,7 +146,7 @@ internal sealed partial class StandInCall(
     private async Task<HubInvocationContext?> WaitForFiltersAsync(Task pass, TaskCompletionSource<HubInvocationContext> arrived)
     {
         Task decided = Task.WhenAny(arrived.Task, pass);
-        var timeout = _olderPasses.Count == 0 ? Timeout.InfiniteTimeSpan : PassTimeout;
+        var timeout = _basicPasses.Count == 0 ? Timeout.InfiniteTimeSpan : PassTimeout;
         var clock = call.ServiceProvider.GetRequiredService<Tracker>().SystemClock;
         await decided.WaitAsync(timeout, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!arrived.TrySetCanceled())

@@ -11,7 +11,7 @@ namespace PresenceTracker.SignalR.Hubs.Clients;
 
 /// <summary>
 /// The server's side of one SignalR connection. Its <see cref="ClientSession"/> decides what to send and when to close. This class turns
-/// that into hub messages. Newer features are opt-in (the <c>Wants</c> flags), so that older clients keep working.
+/// that into hub messages. Some features are opt-in (the <c>Wants</c> flags), so that a plain SignalR client need not handle them.
 /// </summary>
 internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 {
@@ -30,7 +30,6 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         Identity = new HubIdentity(this, credentials, sessions.Options);
         var http = context.GetHttpContext();
         _upgrade = http?.Features.Get<IHttpUpgradeFeature>() as DirectUpgrade;
-        WantsMessageIds = http?.Request.Query.ContainsKey("presence_client") == true;
         WantsJoinTimes = bool.TryParse(http?.Request.Query["since"], out var wants) && wants;
         Presences = new ConnectionPresences(sessions, feeds, policy, this);
         _activity?.Pacer = Session.Pacer;
@@ -57,8 +56,6 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     public Credentials Credentials => Identity.Credentials;
 
     public bool OutlivesSignIn => !HubType.IsAssignableTo(typeof(PresenceHub));
-
-    public bool WantsMessageIds { get; set; }
 
     public bool WantsJoinTimes { get; }
 
@@ -107,12 +104,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         GC.KeepAlive(message);
     }
 
-    public ValueTask SendAsync(SharedMessage message) =>
-        SendAsync(
-            WantsMessageIds
-                ? message.EncodedWithId(FeedMessage.Message)
-                : message.Encoded(WireFormat.Hub, static (message, _) => FeedMessage.Message(message, id: 0))
-        );
+    public ValueTask SendAsync(SharedMessage message) => SendAsync(message.EncodedWithId(FeedMessage.Message));
 
     /// <summary>Waits until the client has been sent every topic message that was published before the call, on any node.</summary>
     public async Task FlushMessagesAsync()
@@ -167,10 +159,10 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     // Reports that the server has ended a subscription. Returns false if the client cannot be notified; the session then closes.
     public async Task<bool> ReportEndedAsync(SubscriptionSpec spec, Refusal reason)
     {
-        // Disconnected means removed by a moderator. It has its own event, because clients of 0.3 and 0.4 rejoin after presence_ended.
+        // Disconnected means removed by a moderator. It has its own event, because clients rejoin after presence_ended.
         if (reason.Code == PresenceErrorCode.Disconnected)
         {
-            // Those clients, recognized by having no client ID, ignore presence_removed. Clear their list, or it would stay outdated.
+            // A plain SignalR client, which has no client ID, may ignore presence_removed. Clear its list, or it would stay outdated.
             if (spec.JoinedWith == FeedKind.Members && !Session.HasClientId)
                 await NotifyAsync("presence_state", spec.Topic, PresencePayload.NoPresences).ConfigureAwait(false);
             await NotifyAsync("presence_removed", spec.Topic, PresencePayload.Notice(reason)).ConfigureAwait(false);

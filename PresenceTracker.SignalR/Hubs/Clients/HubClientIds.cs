@@ -25,7 +25,6 @@ internal static class HubClientIds
     /// <exception cref="PresenceRefusedException">The text is malformed, or the connection has another ID.</exception>
     public static async Task IdentifyOpenConnectionAsync(HubClient client, Type hubType, string text)
     {
-        client.WantsMessageIds = true;
         if (!Identify(client, hubType, text))
             return;
 

@@ -7,8 +7,6 @@ namespace PresenceTracker.SignalR.Hubs.Protocols;
 /// <param name="bytesMax">The hub's <see cref="HubOptions.MaximumReceiveMessageSize"/>.</param>
 internal sealed class PresenceProtocolResolver(IHubProtocolResolver inner, Type hubType, long? bytesMax) : IHubProtocolResolver
 {
-    private readonly IReadOnlySet<string> _aliased = MethodAliasProtocol.AliasedNamesOf(hubType);
-
     public IReadOnlyList<IHubProtocol> AllProtocols => inner.AllProtocols;
 
     public IHubProtocol? GetProtocol(string protocolName, IReadOnlyList<string>? supportedProtocols)
@@ -19,9 +17,10 @@ internal sealed class PresenceProtocolResolver(IHubProtocolResolver inner, Type 
             { Name: "json" } found => new LimitReportingProtocol(found, bytesMax),
             var other => other,
         };
-        var canMerge = protocol is LimitReportingProtocol && hubType.IsAssignableTo(typeof(PresenceHub));
-        if (protocol is not null && _aliased.Count > 0)
-            protocol = new MethodAliasProtocol(protocol, _aliased);
-        return canMerge ? new UpdateMergingProtocol(protocol!) : protocol;
+        if (protocol is null || !hubType.IsAssignableTo(typeof(PresenceHub)))
+            return protocol;
+
+        var redacting = new TokenRedactingProtocol(protocol);
+        return protocol is LimitReportingProtocol ? new UpdateMergingProtocol(redacting) : redacting;
     }
 }

@@ -17,7 +17,7 @@ internal abstract record TopicCall : SessionCall
     public CallOrigin Origin { get; init; }
 
     public static PresenceRefusedException NotJoined(string topic) =>
-        new($"This connection {LegacyFragments.NotJoined} {topic}.", PresenceErrorCode.NotJoined);
+        new($"This connection has not joined {topic}.", PresenceErrorCode.NotJoined);
 
     public static PresenceRefusedException NotPresent() =>
         new("This connection is not present in the topic: it joined without a key, or has left.", PresenceErrorCode.NotJoined);

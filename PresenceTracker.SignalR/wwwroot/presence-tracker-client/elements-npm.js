@@ -153,7 +153,7 @@ function openView(client, request) {
 function updateView(view, requests) {
   const request = requests[0];
   const names = requests.flatMap((each) => each.kind === "page" ? [] : each.names);
-  view.setOptional?.(requests.every((each) => each.isOptional));
+  view.setOptional(requests.every((each) => each.isOptional));
   if (request.kind === "page") {
     view.setRange(request.range);
   } else if (request.kind === "keys") {
@@ -199,10 +199,6 @@ var LastSeenTimes = class {
   }
   reset() {
     this.#entries.forEach(({ time }, key) => this.#invalidate(key, time));
-  }
-  /** Servers before 0.5 send no event when they hide or reveal an offline key. */
-  accessMayHaveChanged() {
-    this.reset();
   }
   nextStep() {
     const keys = this.#missingKeys;
@@ -281,10 +277,8 @@ var ResourcePool = class {
 import { TopicRequest } from "./index.js";
 var MODES = {
   join: { isPresent: true, feed: "list", sameDataAs: "watch" },
-  joinCount: { isPresent: true, feed: "count", sameDataAs: "watchCount" },
   track: { isPresent: true, feed: void 0, sameDataAs: "track" },
   watch: { isPresent: false, feed: "list", sameDataAs: "join" },
-  watchCount: { isPresent: false, feed: "count", sameDataAs: "joinCount" },
   listen: { isPresent: false, feed: void 0, sameDataAs: "listen" }
 };
 var LOADING = { users: [], count: 0, isLoading: true, error: void 0, status: "pending" };
@@ -342,10 +336,8 @@ var SharedTopic = class {
     hooks.forEach((hook) => this.#log.guard(() => hook.onSubscribed?.()));
   }
   #synced() {
-    if (this.#request.feed === "list") {
-      const { entries } = this.#topic.data;
-      this.#users = Object.keys(entries).sort().map((key) => ({ ...entries[key], key }));
-    }
+    const { entries } = this.#topic.data;
+    this.#users = Object.keys(entries).sort().map((key) => ({ ...entries[key], key }));
     this.#publish();
   }
   #publish() {
@@ -518,7 +510,7 @@ var OwnUserId = class {
     this.#notify = notify;
     reconciler.run(() => reconciler.subscriptions.add(this));
   }
-  /** If a hub filter or a server before 0.10 has rejected the call, finds the user by the ref of their own presence. */
+  /** If the application's hub or its filter has rejected the call, finds the user by the ref of their own presence. */
   recognize(topic, users) {
     const join = topic.requests.find((request) => request.isPresent && topic.serves(request));
     if (this.value !== null || !join) {
@@ -796,12 +788,13 @@ var IdleWatchers = class {
 };
 
 // src/elements/reader.ts
-import { MISSING_KEY, RefusedError } from "./index.js";
+import { RefusedError } from "./index.js";
 import { PREVIEW_MAX } from "./index.js";
 import { policyOf as policyOf2 } from "./index.js";
 var NEXT_USERS = 20;
 var NEXT_PAGES_MAX = 10;
 var NO_USER = 'Cannot join without a user. Sign in, or set the user attribute, as in user="ann". On <presence-status>, set viewer.';
+var MISSING_KEY = /'key' is null/;
 var explain = (error) => error && MISSING_KEY.test(error.message) ? new RefusedError(NO_USER, { code: error.code }) : error;
 var Reader = class Reader {
   requestIds;

@@ -32,7 +32,7 @@ function openView(client, request) {
 function updateView(view, requests) {
   const request = requests[0];
   const names = requests.flatMap((each) => each.kind === "page" ? [] : each.names);
-  view.setOptional?.(requests.every((each) => each.isOptional));
+  view.setOptional(requests.every((each) => each.isOptional));
   if (request.kind === "page") {
     view.setRange(request.range);
   } else if (request.kind === "keys") {
@@ -205,10 +205,6 @@ var LastSeenTimes = class {
   reset() {
     this.#entries.forEach(({ time }, key) => this.#invalidate(key, time));
   }
-  /** Servers before 0.5 send no event when they hide or reveal an offline key. */
-  accessMayHaveChanged() {
-    this.reset();
-  }
   nextStep() {
     const keys = this.#missingKeys;
     const isDue = keys.length > 0 && this.#retry.isDue && this.#friends.subscription.hasState;
@@ -286,10 +282,8 @@ var ResourcePool = class {
 import { TopicRequest } from "./index.js";
 var MODES = {
   join: { isPresent: true, feed: "list", sameDataAs: "watch" },
-  joinCount: { isPresent: true, feed: "count", sameDataAs: "watchCount" },
   track: { isPresent: true, feed: void 0, sameDataAs: "track" },
   watch: { isPresent: false, feed: "list", sameDataAs: "join" },
-  watchCount: { isPresent: false, feed: "count", sameDataAs: "joinCount" },
   listen: { isPresent: false, feed: void 0, sameDataAs: "listen" }
 };
 var LOADING = { users: [], count: 0, isLoading: true, error: void 0, status: "pending" };
@@ -347,10 +341,8 @@ var SharedTopic = class {
     hooks.forEach((hook) => this.#log.guard(() => hook.onSubscribed?.()));
   }
   #synced() {
-    if (this.#request.feed === "list") {
-      const { entries } = this.#topic.data;
-      this.#users = Object.keys(entries).sort().map((key) => ({ ...entries[key], key }));
-    }
+    const { entries } = this.#topic.data;
+    this.#users = Object.keys(entries).sort().map((key) => ({ ...entries[key], key }));
     this.#publish();
   }
   #publish() {
@@ -610,11 +602,11 @@ function PresenceProvider(props) {
   useEffect(() => store.tokenCallbackChanged(), [store, getToken]);
   return createElement(StoreContext.Provider, { value: store }, children);
 }
-function usePresence(topic, { key, meta, watchOnly = false, countOnly = false, ...others } = {}) {
+function usePresence(topic, { key, meta, watchOnly = false, ...others } = {}) {
   const store = useStore("usePresence");
-  useUnknownOptions(store, others, "key, meta, watchOnly or countOnly");
+  useUnknownOptions(store, others, "key, meta or watchOnly");
   useAwaitedCheck(store, meta);
-  const mode = `${watchOnly ? "watch" : "join"}${countOnly ? "Count" : ""}`;
+  const mode = watchOnly ? "watch" : "join";
   return useRequest(store, { topic, mode, key, metaJson: watchOnly ? void 0 : JSON.stringify(meta) });
 }
 function useTrackPresence(topic, { key, meta, ...others } = {}) {
@@ -665,11 +657,6 @@ function usePresenceCounts(topics, options = {}) {
   const preview = previewOf(options);
   const names = useStableArray("topics", topics);
   return useView("usePresenceCounts", useMemo(() => ({ kind: "counts", names, preview }), [names, preview]));
-}
-function usePresenceCount(topic) {
-  const store = useStore("usePresenceCount");
-  useEffect(() => store.addTopic({ topic, mode: "watchCount" }), [store, topic]);
-  return useSnapshot(store, topic, "watchCount");
 }
 function useMessages(topic, name, onMessage, { onSubscribed, onMissed, ...others } = {}) {
   const store = useStore("useMessages");
@@ -826,7 +813,6 @@ export {
   useOnline,
   usePresence,
   usePresenceClient,
-  usePresenceCount,
   usePresenceCounts,
   usePresenceKeys,
   usePresenceList,

@@ -1,16 +1,8 @@
 // src/common/refused-error.ts
 var HUB_EXCEPTION = /(\w*)HubException: (.*)$/s;
-var MISSING_KEY = /'key' is null: give one, or sign in/;
-var CODES_BY_TEXT = [
-  [/^banned /, "Banned"],
-  [MISSING_KEY, "Unauthenticated"],
-  [/has not joined/, "NotJoined"],
-  [/ of this node stays down/, "Unavailable"],
-  [/\(option: /, "LimitExceeded"]
-];
 var RefusedError = class RefusedError extends Error {
   name = "RefusedError";
-  /** The stable error code. It can be undefined if the server is older than 0.3, or your own hub method threw the error. */
+  /** The stable error code. It can be undefined if your own hub method or filter threw the error. */
   code;
   constructor(message, options) {
     super(message, options);
@@ -19,10 +11,6 @@ var RefusedError = class RefusedError extends Error {
   /** Whether the error came from the server, which always names the method in quotes. @internal */
   static isAnswer(error, method) {
     return error instanceof Error && error.message.includes(`'${method}'`);
-  }
-  /** Whether a server of 0.1 reports that it is stopping or has lost a shard. Later servers close the connection instead. @internal */
-  static isOfNode(error) {
-    return error instanceof Error && !HUB_EXCEPTION.exec(error.message)?.[1] && /the presence tracker has stopped|it is down after repeated crashes/.test(error.message);
   }
   /** Whether the hub lacks the method that was called. SignalR sends no code for that. @internal */
   static isMissingMethod(error) {
@@ -47,7 +35,7 @@ var RefusedError = class RefusedError extends Error {
   static from(error) {
     const text = error instanceof Error ? error.message : String(error);
     const [, sent, message = text] = HUB_EXCEPTION.exec(text) ?? [];
-    const code = sent || (text.startsWith("Failed to invoke") ? "InvalidRequest" : sent === void 0 ? "InternalError" : CODES_BY_TEXT.find(([pattern]) => pattern.test(message))?.[1]);
+    const code = sent || (text.startsWith("Failed to invoke") ? "InvalidRequest" : sent === void 0 ? "InternalError" : void 0);
     return new RefusedError(message, { cause: error, code });
   }
 };
@@ -299,7 +287,7 @@ var Session = class {
   startedAt = performance.now();
   /** Aborted when the connection ends. */
   ended;
-  /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
+  /** Whether the hub has accepted `EnablePresenceNotices`. Hubs that only offer some of our methods do not. */
   isStandardHub = false;
   /** Whether any call has succeeded. If none has, a connection that ends early may have been rejected by the server. */
   hasAcceptedCall = false;
@@ -348,7 +336,7 @@ var Session = class {
     } catch (error) {
       if (!this.ended.aborted) {
         const refusal = RefusedError.from(error);
-        if (isOpen(this.hub) && RefusedError.isAnswer(error, method) && !RefusedError.isOfNode(error) && refusal.code !== "Superseded") {
+        if (isOpen(this.hub) && RefusedError.isAnswer(error, method) && refusal.code !== "Superseded") {
           if (refusal.code === "Replaced") {
             this.#drop(refusal);
           }
@@ -600,7 +588,7 @@ var ListTooLargeError = class extends RefusedError {
 var TopicRequest = class {
   /** Whether the client is to be listed in the topic. */
   isPresent;
-  /** Undefined for a request that needs neither the list nor the count. */
+  /** Undefined for a request that does not need the list. */
   feed;
   /** True for React hooks. They have no promise that could be rejected, so their request is retried, and never reverts its meta. */
   isDeclarative;
@@ -611,7 +599,7 @@ var TopicRequest = class {
   wantsMessages = false;
   status = "pending";
   error;
-  /** Whether the observer has received a list or a count. */
+  /** Whether the observer has received a list. */
   hasData = false;
   /** Whether the server has confirmed that it sends the topic's messages. */
   isSubscribed = false;
@@ -772,9 +760,9 @@ var Presence = class extends Unproxied {
   /** The presences in the topic, by key. Do not modify it. It is empty until the first state arrives, and after `leave`. */
   get state() {
     const open = this.#open;
-    return open?.request.hasData && open.request.feed === "list" ? open.topic.data.entries : this.#noEntries;
+    return open?.request.hasData ? open.topic.data.entries : this.#noEntries;
   }
-  /** The number of keys in the topic. Also available with `countOnly`. */
+  /** The number of keys in the topic. */
   get count() {
     return this.#open?.request.hasData ? this.#open.topic.data.count : 0;
   }
@@ -849,24 +837,20 @@ var Presence = class extends Unproxied {
     return Object.entries(this.state).map(([key, entry]) => by ? by(key, entry) : entry);
   }
   /**
-   * Joins the topic. Waits for a connection if there is none, and then for the first list or count.
+   * Joins the topic. Waits for a connection if there is none, and then for the first list.
    * @param key Omit it to use the id of the authenticated user.
-   * @param countOnly Receive only `count`, by default at most once per second, instead of the list. Prefer `track` with
-   * `client.watchCounts`. It requires permission to list the topic.
    * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the join.
    */
-  async join(key, meta, { countOnly = false, ...others } = {}) {
-    logUnknown(this.#client.internalLog, others, "countOnly");
-    return this.#enter(countOnly ? "count" : "list", { key: key ?? void 0, metaJson: toMetaJson(meta) });
+  async join(key, meta) {
+    return this.#enter("list", { key: key ?? void 0, metaJson: toMetaJson(meta) });
   }
-  /** Like `join`, but receives neither the list nor the count, so `state` stays empty. Use a view to show some of the users. */
+  /** Like `join`, but does not receive the list, so `state` stays empty. Use a view to show some of the users. */
   async track(key, meta) {
     return this.#enter(void 0, { key: key ?? void 0, metaJson: toMetaJson(meta) });
   }
   /** Receives the topic's list without being listed, until you call `leave`. Otherwise the same as `join`. */
-  async watch({ countOnly = false, ...others } = {}) {
-    logUnknown(this.#client.internalLog, others, "countOnly");
-    await this.#enter(countOnly ? "count" : "list");
+  async watch() {
+    await this.#enter("list");
   }
   /**
    * Replaces this client's meta with a value, or with the result of a function that receives the latest meta. If the client is
@@ -1165,9 +1149,6 @@ var Connection = class {
       onPrevious: (name, handler) => hub.on(name, (...args) => void (hub === this.#otherHub && handler(...args)))
     };
     events.on("presence_closing", (notice) => {
-      if (notice.code === "Replaced" && this.isAskedToMove && this.#otherHub && isOpen(this.#otherHub)) {
-        return;
-      }
       this.#closing = { notice, isForToken: notice.code === "TokenExpired" };
       if (notice.code === "Replaced" && this.isStarted && !this.#stopping) {
         this.drop(RefusedError.fromNotice(notice));
@@ -1801,10 +1782,7 @@ var Reconciler = class {
     this.retryAll();
   }
   retryAll() {
-    this.run(() => {
-      this.subscriptions.forEach((subscription) => subscription.accessMayHaveChanged?.());
-      this.#retries.forEach((retry) => retry.restart());
-    });
+    this.run(() => this.#retries.forEach((retry) => retry.restart()));
   }
   /** Starts the due steps of one kind, whatever else is pending. */
   start(kind, mayStart = () => true) {
@@ -1861,68 +1839,19 @@ var Reconciler = class {
   }
 };
 
-// src/subscriptions/recent-contents.ts
-var REPEAT_WINDOW_MS = 1e4;
-var DELIVERED_MAX = 4e3;
-var RecentContents = class {
-  #delivered = [];
-  #copies = /* @__PURE__ */ new Map();
-  #expectedUntil = 0;
-  /** @param since The value of `performance.now()` when the new connection opened. */
-  expectRepeats(since) {
-    this.#copies = /* @__PURE__ */ new Map();
-    this.#expectedUntil = performance.now() + REPEAT_WINDOW_MS;
-    for (const { key } of this.#delivered.filter(({ at }) => at >= since - REPEAT_WINDOW_MS)) {
-      this.#copies.set(key, (this.#copies.get(key) ?? 0) + 1);
-    }
-  }
-  /** Records a message to deliver. Returns false instead if an earlier connection may have delivered it. */
-  tryAdd(topic, { id, name, sender, payload }) {
-    const withoutId = 2 * hashOf(JSON.stringify([topic, name, sender, payload]));
-    const [withId, at] = [withoutId + 1, performance.now()];
-    if (at < this.#expectedUntil && (this.#takeCopy(withoutId) || id === void 0 && this.#takeCopy(withId))) {
-      return false;
-    }
-    if (this.#delivered.push({ key: id === void 0 ? withoutId : withId, at }) > DELIVERED_MAX) {
-      this.#delivered.shift();
-    }
-    return true;
-  }
-  #takeCopy(key) {
-    const copies = this.#copies.get(key);
-    if (copies) {
-      this.#copies.set(key, copies - 1);
-    }
-    return Boolean(copies);
-  }
-};
-function hashOf(text) {
-  let hash = 2166136261;
-  for (let index = 0; index < text.length; index++) {
-    hash = Math.imul(hash ^ text.charCodeAt(index), 16777619);
-  }
-  return hash;
-}
-
 // src/subscriptions/message-inbox.ts
 var HELD_MAX = 2e3;
 var RECENT_IDS_MAX = 2 * HELD_MAX;
 var MessageInbox = class {
   #observer;
-  #contents = new RecentContents();
   #recentIds = /* @__PURE__ */ new Set();
   #olderIds = /* @__PURE__ */ new Set();
   #overlap;
   constructor(observer) {
     this.#observer = observer;
   }
-  beginConnection() {
-    if (!this.#overlap) {
-      this.#contents.expectRepeats(performance.now());
-    }
-  }
   beginOverlap() {
-    this.#overlap = { held: [], gaps: /* @__PURE__ */ new Set(), since: performance.now() };
+    this.#overlap = { held: [], gaps: /* @__PURE__ */ new Set() };
   }
   receive(topic, message) {
     if (!this.#overlap) {
@@ -1933,7 +1862,7 @@ var MessageInbox = class {
   }
   receiveFromPrevious(topic, message) {
     if (this.#overlap) {
-      this.#deliverOnce(topic, message, this.#overlap.gaps);
+      this.#deliverOnce(topic, message);
     }
   }
   previousHasGap(topic) {
@@ -1942,18 +1871,14 @@ var MessageInbox = class {
   /** @param isFlushed Whether the previous connection has delivered everything that was sent before the new one listened. */
   endOverlap({ isFlushed }) {
     if (this.#overlap) {
-      const { held, gaps, since } = this.#overlap;
+      const { held, gaps } = this.#overlap;
       this.#overlap = void 0;
-      this.#contents.expectRepeats(since);
-      held.forEach(([topic, message]) => this.#deliverOnce(topic, message, gaps));
+      held.forEach(([topic, message]) => this.#deliverOnce(topic, message));
       (isFlushed ? [...gaps] : [void 0]).forEach((topic) => this.#observer.missed(topic));
     }
   }
-  /**
-   * Drops duplicates, which also occur after an ordinary reconnect: by ID, or by content because nodes before 0.5 send no IDs.
-   * @param gaps Collects the topics that may have lost a message, to report them when the overlap ends.
-   */
-  #deliverOnce(topic, message, gaps) {
+  /** Drops duplicates, which also occur after an ordinary reconnect. */
+  #deliverOnce(topic, message) {
     const { id } = message;
     if (id !== void 0) {
       if (this.#recentIds.has(id) || this.#olderIds.has(id)) {
@@ -1963,13 +1888,7 @@ var MessageInbox = class {
         [this.#olderIds, this.#recentIds] = [this.#recentIds, /* @__PURE__ */ new Set()];
       }
     }
-    if (this.#contents.tryAdd(topic, message)) {
-      this.#observer.deliver(topic, message);
-    } else if (gaps) {
-      gaps.add(topic);
-    } else {
-      this.#observer.missed(topic);
-    }
+    this.#observer.deliver(topic, message);
   }
 };
 
@@ -1979,7 +1898,7 @@ var ConfirmedTopic = class {
   membership;
   isListening = false;
   // Whether the server also sends the topic's messages.
-  /** False once the hub has turned out not to offer `TrackPresence`, as before 0.4. */
+  /** False once the hub has turned out not to offer `TrackPresence`. */
   canTrack = true;
   /** The server may have dropped some of this state, so the caller must leave the topic and set everything up again. */
   isUncertain = false;
@@ -1993,24 +1912,16 @@ var ConfirmedTopic = class {
   }
   /** Lists this client in the topic, and returns the ref (version id) of its presence. */
   async join(session, membership, feed) {
-    if (feed === "none") {
-      return this.#track(session, membership, () => this.join(session, membership, this.feed === "count" ? "count" : "list"));
-    }
-    if (feed !== (this.feed ?? "list")) {
-      await this.watch(session, feed);
-    }
-    return this.#enter(session, membership, feed);
+    const enter = () => this.#enter(session, membership, "list");
+    return feed === "none" ? this.#track(session, membership, enter) : enter();
   }
-  /** Changes what the server sends. A member stays listed, unless it goes from the count to the list on a hub without `TrackPresence`. */
+  /** Changes what the server sends. A member stays listed. */
   async setFeed(session, feed) {
-    if (this.membership && feed !== "count" && this.feed !== "none") {
+    if (feed === "list") {
+      await (this.membership ? this.#enter(session, this.membership, feed) : this.watch(session));
+    } else if (this.membership) {
       await this.#track(session, this.membership, async () => {
       });
-    }
-    if (this.membership && feed === "list" && this.feed === "none") {
-      await this.#enter(session, this.membership, feed);
-    } else if (feed !== "none") {
-      await this.watch(session, feed);
     }
   }
   async update(session, metaJson) {
@@ -2025,10 +1936,10 @@ var ConfirmedTopic = class {
       throw error;
     }
   }
-  async watch(session, feed) {
-    await this.#select(session, feed, feed === "list" ? "Watch" : "WatchCount");
-    this.feed = feed;
-    this.membership = feed === "list" ? void 0 : this.membership;
+  async watch(session) {
+    await this.#select(session, "list", "Watch");
+    this.feed = "list";
+    this.membership = void 0;
   }
   async setListening(session, isListening) {
     await session.invoke(isListening ? "ListenToTopic" : "UnlistenToTopic", this.#name);
@@ -2256,10 +2167,8 @@ var PENDING_DIFFS_MAX = 1e3;
 var TopicData = class {
   #getRequests;
   #state = new TopicState();
-  // Undefined if the count follows from the list.
-  #count;
-  // Which of the two the server is sending; a list also serves counts. While undefined, the last value stays readable.
-  #live;
+  // Whether the server is sending the list. If not, the last one stays readable.
+  #isLive = false;
   #pendingDiffs = [];
   constructor(getRequests) {
     this.#getRequests = getRequests;
@@ -2268,14 +2177,14 @@ var TopicData = class {
     return this.#state.entries;
   }
   get count() {
-    return this.#count ?? Object.keys(this.entries).length;
+    return Object.keys(this.entries).length;
   }
   isLiveFor({ feed }) {
-    return feed === void 0 || this.#live === "list" || this.#live === feed;
+    return feed === void 0 || this.#isLive;
   }
   /** The server has stopped sending changes. */
   suspend() {
-    this.#live = void 0;
+    this.#isLive = false;
     this.#pendingDiffs = [];
   }
   /** Frees the list, unless a request is showing it. */
@@ -2288,31 +2197,23 @@ var TopicData = class {
   attach(request) {
     if (request.feed && !request.hasData && !request.closedBy && this.isLiveFor(request)) {
       request.hasData = true;
-      request.observer.synced(request.feed === "list" ? new TopicState().replace(this.entries) : []);
+      request.observer.synced(new TopicState().replace(this.entries));
     }
   }
   takeState(state) {
-    this.#live = "list";
-    this.#count = void 0;
+    this.#isLive = true;
     this.#report([...this.#state.replace(state), ...this.#pendingDiffs.splice(0).flatMap((diff) => this.#state.apply(diff))]);
   }
   takeDiff(diff) {
-    if (this.#live === "list") {
+    if (this.#isLive) {
       this.#report(this.#state.apply(diff));
     } else if (this.#pendingDiffs.push(diff) > PENDING_DIFFS_MAX) {
       this.#pendingDiffs.shift();
     }
   }
-  takeCount(count) {
-    this.#live = "count";
-    this.#count = count;
-    this.#pendingDiffs = [];
-    this.discardUnusedList();
-    this.#report([]);
-  }
   #report(changes) {
     for (const request of this.#getRequests().filter((candidate) => candidate.hasData && this.isLiveFor(candidate))) {
-      request.observer.synced(request.feed === "list" ? changes : []);
+      request.observer.synced(changes);
     }
   }
 };
@@ -2456,11 +2357,9 @@ var TopicPlanner = class {
       }
     }
   }
-  /** The list also serves requests for the count. A hub that cannot join without a feed (`canTrack` is false) always sends one. */
+  /** A hub that cannot join without the list (`canTrack` is false) always sends it. */
   get #desiredFeed() {
-    const { canTrack, feed } = this.confirmed;
-    const needed = ["list", "count"].find((candidate) => this.#desired.requests.some((request) => request.feed === candidate));
-    return needed ?? (canTrack ? "none" : feed ?? "list");
+    return this.confirmed.canTrack && this.#desired.requests.every((request) => !request.feed) ? "none" : "list";
   }
   /** A request whose join was rejected must not listen either. */
   get #wantsMessages() {
@@ -2471,7 +2370,7 @@ var TopicPlanner = class {
     return this.#desired.joiners.some((request) => !isCurrent || request.hasUnacceptedCallers);
   }
   #hasFeedFor({ feed }) {
-    return feed === void 0 || this.confirmed.feed === "list" || this.confirmed.feed === feed;
+    return feed === void 0 || this.confirmed.feed === feed;
   }
   /** A step whose outcome goes to the callers of the requests. */
   #stepFor(requests, retry, kind, call) {
@@ -2534,7 +2433,7 @@ var TopicPlanner = class {
   async #leave(session) {
     const confirmed = this.confirmed;
     const keepsList = !confirmed.isUncertain && this.#desired.watchers.some((request) => request.feed === "list");
-    if (!(keepsList && await confirmed.watch(session, "list").then(() => true, () => false))) {
+    if (!(keepsList && await confirmed.watch(session).then(() => true, () => false))) {
       await confirmed.leave(session);
       this.#observer.left();
     }
@@ -2559,7 +2458,7 @@ var TopicPublisher = class {
     this.#desired.requests.forEach((request) => this.#publishTo(request));
     this.#limitWaitForData();
   }
-  // Updates the request's data, callers and status. Callers stop waiting for the first list on an error, or if the hub is old or custom
+  // Updates the request's data, callers and status. Callers stop waiting for the first list on an error, or if the hub is custom
   // (not `isStandardHub`) and may send none. While a move restores subscriptions, `keepActive` hides the interruption from the status.
   #publishTo(request) {
     if (this.#planner.serves(request) && !request.isPresent) {
@@ -2788,7 +2687,6 @@ var Topics = class {
       }
     });
     on("presence_state", (topic, state) => topic.takeState(state));
-    on("presence_count", (topic, { keys }) => this.#reconciler.run(() => topic.data.takeCount(keys)));
     on("presence_diff", (topic, diff) => topic.data.takeDiff(diff));
     on("presence_update_rejected", (topic) => topic.resendMeta());
     on(
@@ -2841,7 +2739,7 @@ var Confirmed = class {
   /** The keys that the server does not let this client watch, least recently tried first. */
   rejected = /* @__PURE__ */ new Map();
   /** Whether the hub lacks `WatchPresenceKeys`, or rejects it because the application overrides `SubscribeKeys`. */
-  isLegacy = false;
+  usesSubscribeKeys = false;
 };
 var KeySubscription = class {
   online = /* @__PURE__ */ new Set();
@@ -2939,10 +2837,10 @@ var KeySubscription = class {
   }
   async #send(session) {
     const [confirmed, keys, version] = [this.#confirmed, this.#keys, this.#version];
-    if (!confirmed.isLegacy) {
+    if (!confirmed.usesSubscribeKeys) {
       await this.#sendInParts(session, confirmed, keys);
     }
-    if (confirmed.isLegacy) {
+    if (confirmed.usesSubscribeKeys) {
       await this.#sendWhole(session, confirmed, keys);
     }
     Object.assign(confirmed, { keys, version });
@@ -2960,7 +2858,7 @@ var KeySubscription = class {
       }
     } catch (error) {
       RefusedError.rethrowUnless(error, ({ code }) => code === "InvalidRequest");
-      confirmed.isLegacy = true;
+      confirmed.usesSubscribeKeys = true;
     }
     if (confirmed.rejected === rejectedBefore) {
       confirmed.rejected = /* @__PURE__ */ new Map();
@@ -2994,7 +2892,7 @@ var KeySubscription = class {
   }
   /** Sends the list again after a backoff while any key is rejected, because the authorizer may allow it later. */
   #handleRejectedKeys() {
-    const { keys, rejected, isLegacy } = this.#confirmed;
+    const { keys, rejected, usesSubscribeKeys } = this.#confirmed;
     const errors = [...rejected.values()];
     const error = errors.find((candidate) => policyOf(candidate) !== "final") ?? errors[0];
     if (!error) {
@@ -3009,7 +2907,7 @@ var KeySubscription = class {
     } else {
       this.#retry.rejected(error);
     }
-    if (!isLegacy) {
+    if (!usesSubscribeKeys) {
       this.publish();
       new Map(errors.map((each) => [each.message, each])).forEach((distinct) => this.#observer.failed(distinct));
     }
@@ -3358,7 +3256,7 @@ var jsonOf = (query) => jsonCache.get(query) ?? jsonCache.set(query, JSON.string
 var isSame = (one, other) => (one && jsonOf(one)) === (other && jsonOf(other));
 var isWithinFixedLimits = ({ limit = 0, preview = 0 }) => limit <= PAGE_LIMIT_MAX && preview <= PREVIEW_MAX;
 var growthOf = (part) => namesIn(part.desired).length - namesIn(part.server?.accepted).length;
-var viewsUnsupported = (cause) => new RefusedError("The hub has no WatchPresenceView method. Views need PresenceTracker 0.4 or later.", { cause, code: "InvalidRequest" });
+var viewsUnsupported = (cause) => new RefusedError("The hub has no WatchPresenceView method. Views need the methods of PresenceHub.", { cause, code: "InvalidRequest" });
 var firstFrameTimeout = () => new RefusedError(`The server did not send the view within ${FIRST_FRAME_TIMEOUT_MS / 1e3} seconds.`, { code: "Timeout" });
 
 // src/views.ts
@@ -3791,7 +3689,6 @@ var PresenceClient = class PresenceClient extends Unproxied {
   #sessionStarted(session) {
     this.#hasConnected = true;
     this.#tokens.sessionStarted(session);
-    this.topics.inbox.beginConnection();
     this.reconciler.run();
     this.#publish(void 0);
     if (!session.ended.aborted && !this.reconciler.isRestoring) {
@@ -4010,7 +3907,6 @@ export {
   Listeners,
   Log,
   LookupView,
-  MISSING_KEY,
   NAME_BYTES_MAX,
   NO_GROUPS,
   PAGE_LIMIT_MAX,

@@ -52,40 +52,20 @@ public sealed class ClientMoveTests
             );
 
     [Fact]
-    public void Messages_without_an_ID_are_delivered_once_and_in_order_in_a_move() =>
-        Gen.Int.ForAll(
-            seed =>
-            {
-                var user = new User(new(seed) { HasMessageIds = false });
-                _ = user.Server.AskToMoveAsync(rejectedAttempts: 0);
-                user.Tick(count: 100, each: _ => { });
-
-                Assert.Equal(Enumerable.Range(0, 100), user.Received("tick"));
-            },
-            iter: 30
-        );
-
-    [Theory]
-    [InlineData(true, true, 0, 2)]
-    [InlineData(true, false, 0, 1)]
-    [InlineData(false, true, 0, 1)]
-    [InlineData(false, false, 0, 1)]
-    [InlineData(false, false, 11, 2)]
-    public void Equal_content_just_after_a_reconnect_is_a_duplicate_unless_both_have_IDs(bool hadId, bool hasId, int seconds, int count)
+    public void A_new_message_with_equal_content_just_after_a_reconnect_is_delivered()
     {
-        var user = new User(new() { HasMessageIds = hadId });
+        var user = new User(new());
         user.Server.Publish("lobby", 1);
         user.Server.Time.Advance(seconds: 1);
         user.Server.DropConnection();
-        user.Server.Time.Advance(seconds: 3 + seconds);
+        user.Server.Time.Advance(seconds: 3);
         user.Events.Clear();
 
-        user.Server.HasMessageIds = hasId;
         user.Server.Publish("lobby", 1);
         user.Server.Time.Advance(seconds: 1);
 
-        Assert.Equal(count, user.Received("tick").Count);
-        Assert.Equal(count == 1 ? ["missed"] : [], user.Events);
+        Assert.Equal([1, 1], user.Received("tick"));
+        Assert.Empty(user.Events);
     }
 
     [Fact]
@@ -99,7 +79,7 @@ public sealed class ClientMoveTests
         _ = user.Room.UpdateAsync(new { n = 2 });
         server.Time.Advance(seconds: 5);
 
-        // The second connection has joined without presence_login, as on an older server.
+        // The second connection has joined without presence_login, as on a server that does not limit logins.
         server.DropConnection();
         server.Time.Advance(seconds: 5);
         server.Connections[0].DeliverClosingNotice(PresenceErrorCodes.Replaced);
@@ -158,7 +138,7 @@ public sealed class ClientMoveTests
         {
             (Server, Client) = (server, server.CreateClient());
             Room = new PresenceRoom(Client, "lobby");
-            Room.Said += _messages.Add;
+            Room.MessageReceived += _messages.Add;
             Client.Start();
             Client.Friends.Add("me");
             var page = Client.WatchPage("lobby", offset: 0, limit: 5);

@@ -29,7 +29,7 @@ public sealed class ClientNoticeTests : IAsyncLifetime
         _connection = InMemoryServers.ConnectionBuilder().WithUrl(new Uri(_app.Hub, "?user=ann")).Build();
         _client = new PresenceHubClient(_connection);
         _room = new PresenceRoom(_client, Topic);
-        _room.Said += _ => { };
+        _room.MessageReceived += _ => { };
         _room.MessagesMissed += topic => _events.Writer.TryWrite($"missed {topic}");
         _room.Refused += refused => _events.Writer.TryWrite($"{refused.GetErrorCode()}: {refused.Message}");
         await _client.StartAsync().InTime();
@@ -92,7 +92,7 @@ public sealed class ClientNoticeTests : IAsyncLifetime
     public async Task A_gap_in_one_topic_is_reported_without_examining_the_other_topics()
     {
         var other = new PresenceRoom(_client, "room:2");
-        other.Said += message => _events.Writer.TryWrite(message.Name);
+        other.MessageReceived += message => _events.Writer.TryWrite(message.Name);
         other.MessagesMissed += topic => _events.Writer.TryWrite($"missed {topic}");
         await other.JoinAsync().InTime();
         var examined = new HashSet<ulong>();
@@ -137,7 +137,7 @@ public sealed class ClientNoticeTests : IAsyncLifetime
         await client.StartAsync().InTime();
         await room.WatchAsync().InTime();
 
-        room.Said += message => _events.Writer.TryWrite(message.Name);
+        room.MessageReceived += message => _events.Writer.TryWrite(message.Name);
         await Expect.UntilAsync(() => metrics.Read("presence.clients.refused", "code=RateLimited") > 0, "the call to be rejected");
         time.Advance(TimeSpan.FromSeconds(1));
 

@@ -39,7 +39,7 @@ public sealed class ClientRecoveryTests
     [Fact]
     public async Task A_rejoin_that_fails_temporarily_is_repeated_with_the_latest_meta()
     {
-        var (server, _, room) = Join(new() { IsLegacy = true });
+        var (server, _, room) = Join(new() { IsBasicHub = true });
         List<PresenceSubscriptionStatus> statuses = [];
         room.StatusChanged += statuses.Add;
 
@@ -76,7 +76,7 @@ public sealed class ClientRecoveryTests
     {
         var (server, client, room) = Join(new() { TopicsMax = topicsMax });
         var next = new PresenceRoom(client, "next");
-        next.Said += _ => { };
+        next.MessageReceived += _ => { };
 
         var switched = Task.WhenAll(next.JoinAsync("me"), room.LeaveAsync());
         server.Time.Advance(seconds: 1);
@@ -88,7 +88,7 @@ public sealed class ClientRecoveryTests
     [Fact]
     public void A_final_error_is_shown_and_not_retried_until_the_meta_changes()
     {
-        var (server, _, room) = Join(new() { IsLegacy = true });
+        var (server, _, room) = Join(new() { IsBasicHub = true });
         server.DropConnection();
         server.Errors.Enqueue(PresenceErrorCodes.TooLarge);
         server.Time.Advance(seconds: 600);
@@ -132,7 +132,7 @@ public sealed class ClientRecoveryTests
     [Fact]
     public void The_client_reconnects_without_backoff_if_the_server_cannot_renew_an_expired_token()
     {
-        var (server, client, _) = Join(new() { IsLegacy = true, TokenLifetime = TimeSpan.FromSeconds(10) });
+        var (server, client, _) = Join(new() { IsBasicHub = true, TokenLifetime = TimeSpan.FromSeconds(10) });
         List<TimeSpan> times = [];
         client.StatusChanged += _ => times.Add(server.Time.Now);
 
@@ -145,9 +145,9 @@ public sealed class ClientRecoveryTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_room_that_stays_forbidden_requests_only_four_new_tokens(bool isLegacy)
+    public void A_room_that_stays_forbidden_requests_only_four_new_tokens(bool isBasicHub)
     {
-        var (server, _, room) = Join(new() { IsLegacy = isLegacy });
+        var (server, _, room) = Join(new() { IsBasicHub = isBasicHub });
         server.Denied = ["lobby"];
 
         server.DropConnection();
@@ -158,9 +158,9 @@ public sealed class ClientRecoveryTests
     }
 
     [Fact]
-    public void Friends_that_an_old_server_rejects_are_retried_one_at_a_time_and_together_after_a_reconnect()
+    public void Friends_that_a_basic_hub_rejects_are_retried_one_at_a_time_and_together_after_a_reconnect()
     {
-        var (server, client, _) = Join(new() { IsLegacy = true });
+        var (server, client, _) = Join(new() { IsBasicHub = true });
         server.Denied = ["admin", "root"];
 
         client.Friends.Add("admin", "ann", "root");
@@ -180,9 +180,9 @@ public sealed class ClientRecoveryTests
     }
 
     [Fact]
-    public void A_friend_who_is_removed_while_an_old_server_rejects_them_can_be_added_again()
+    public void A_friend_who_is_removed_while_a_basic_hub_rejects_them_can_be_added_again()
     {
-        var (server, client, _) = Join(new() { IsLegacy = true });
+        var (server, client, _) = Join(new() { IsBasicHub = true });
         client.Friends.Add("ann");
         server.Time.Advance(seconds: 1);
         server.Denied = ["cat"];
@@ -204,7 +204,7 @@ public sealed class ClientRecoveryTests
         List<string> received = [];
 
         _ = room.UpdateAsync(new { n = 2 });
-        room.Said += message => received.Add(message.Name);
+        room.MessageReceived += message => received.Add(message.Name);
         _ = room.SendAsync("hello");
         server.Time.Advance(seconds: 1);
 

@@ -12,7 +12,7 @@ public sealed class NodeOutageNoticeTests() : HubTest(count: 2, usesSockets: tru
         await using var client = new PresenceHubClient(App.Hub.ToString());
         var (room, events) = (new PresenceRoom(client, Room), new ConcurrentQueue<string>());
         plain.On<string, JsonElement>("presence_message", (_, _) => events.Enqueue("plain"));
-        room.Said += message => events.Enqueue(message.Name);
+        room.MessageReceived += message => events.Enqueue(message.Name);
         room.MessagesMissed += _ => events.Enqueue("missed");
         await Task.WhenAll(client.StartAsync(), plain.StartAsync()).InTime();
         await Task.WhenAll(room.JoinAsync("ann"), plain.InvokeAsync("ListenToTopic", Room)).InTime();

@@ -29,7 +29,7 @@ internal static class TokenScenario
         var room = new PresenceRoom(client, Room);
         ConcurrentQueue<int> received = [];
         ConcurrentQueue<object?> interruptions = [];
-        room.Said += message => received.Enqueue(message.As<int>());
+        room.MessageReceived += message => received.Enqueue(message.As<int>());
         room.MessagesMissed += interruptions.Enqueue;
         client.Disconnected += interruptions.Enqueue;
         client.TokenRenewalFailed += interruptions.Enqueue;

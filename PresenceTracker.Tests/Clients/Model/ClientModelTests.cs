@@ -24,9 +24,9 @@ public sealed class ClientModelTests
         await run.RunAsync(ModelRun.Steps.Where(steps => steps.Length > 60).Generate(new PCG(stream: 1, seed), null, out _));
     }
 
-    private static void Simulate((ModelStep[] Steps, int Seed, bool IsLegacy, bool HasShortTokens) scenario)
+    private static void Simulate((ModelStep[] Steps, int Seed, bool IsBasicHub, bool HasShortTokens) scenario)
     {
-        var server = new SimulatedServer(scenario.Seed) { IsLegacy = scenario.IsLegacy };
+        var server = new SimulatedServer(scenario.Seed) { IsBasicHub = scenario.IsBasicHub };
         if (scenario.HasShortTokens)
             server.TokenLifetime = TimeSpan.FromSeconds(10);
         var run = new ModelRun(server);

@@ -36,12 +36,11 @@ internal sealed class ModelRoom
     {
         Leave();
         (_key, _isDeclarative, Feed, EntryOrder) = (key, isDeclarative, feed, n);
-        var countOnly = feed == Feed.Count;
         _entry =
             isDeclarative ? SetDesiredState(n)
-            : key is null ? Room.WatchAsync(countOnly)
+            : key is null ? Room.WatchAsync()
             : feed == Feed.None ? Room.TrackAsync(key, new { n })
-            : Room.JoinAsync(key, new { n }, countOnly);
+            : Room.JoinAsync(key, new { n });
         RecordMeta(n, _entry);
     }
 
@@ -61,7 +60,7 @@ internal sealed class ModelRoom
     public void Listen()
     {
         if (!IsListening)
-            Room.Said += message => Messages.Enqueue(message.Name);
+            Room.MessageReceived += message => Messages.Enqueue(message.Name);
         IsListening = true;
     }
 

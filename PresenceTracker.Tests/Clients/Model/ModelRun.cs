@@ -80,7 +80,7 @@ internal sealed class ModelRun
 
     public IEnumerable<HubView> Views => _views.Values.Select(view => view.View);
 
-    private bool IsLegacyServer => _server is SimulatedServer { IsLegacy: true };
+    private bool IsBasicHub => _server is SimulatedServer { IsBasicHub: true };
 
     private IEnumerable<ModelRoom> EnteredRooms => _rooms.Where(room => room.IsEntered).OrderBy(room => room.EntryOrder);
 
@@ -99,7 +99,7 @@ internal sealed class ModelRun
 
         // While friends are denied, the client tries four new tokens, about a minute apart. On an old server each needs a reconnect, so
         // wait until those are over.
-        if (IsLegacyServer && Friends.Overlaps(_server.Denied))
+        if (IsBasicHub && Friends.Overlaps(_server.Denied))
             await _server.PassTimeAsync(TimeSpan.FromMinutes(4));
         await _server.ConvergeAsync(AssertConnected);
 
@@ -134,10 +134,10 @@ internal sealed class ModelRun
         switch (step.Action)
         {
             case ModelAction.Join:
-                room.Enter(OwnKeys[variant % 2], number, (Feed)(variant % 3), isDeclarative: topic == "declared");
+                room.Enter(OwnKeys[variant % 2], number, variant % 3 == 0 ? Feed.None : Feed.List, isDeclarative: topic == "declared");
                 break;
             case ModelAction.Watch:
-                room.Enter(key: null, number, variant % 2 == 0 ? Feed.Count : Feed.List, isDeclarative: variant % 3 == 0);
+                room.Enter(key: null, number, Feed.List, isDeclarative: variant % 3 == 0);
                 break;
             case ModelAction.Update:
                 room.Update(number);
@@ -215,7 +215,7 @@ internal sealed class ModelRun
         Assert.All(EnteredRooms, room => Assert.Equal((PresenceSubscriptionStatus.Active, null), (room.Room.Status, room.Room.Error)));
         Assert.All(_rooms.Except(EnteredRooms), room => Assert.Equal(0, room.Room.Count));
         Assert.Equal(Friends.Except(_server.Denied).Where(_server.IsOnline), Client.Friends.Online.ToList());
-        var viewStatus = IsLegacyServer ? PresenceSubscriptionStatus.Failed : PresenceSubscriptionStatus.Active;
+        var viewStatus = IsBasicHub ? PresenceSubscriptionStatus.Failed : PresenceSubscriptionStatus.Active;
         Assert.All(_views.Values, view => Assert.Equal(view.IsEmptyQuery ? PresenceSubscriptionStatus.Idle : viewStatus, view.View.Status));
         foreach (var topic in Topics)
         {
@@ -224,10 +224,9 @@ internal sealed class ModelRun
             {
                 null => null,
                 Feed.List => "list",
-                Feed.Count => "count",
 
-                // An old server cannot keep a presence without sending the list or the count.
-                _ when _server is SimulatedServer { IsLegacy: true } old => old.Connections[0].UseOf(topic).Feed,
+                // A basic hub cannot keep a presence without sending the list.
+                _ when _server is SimulatedServer { IsBasicHub: true } basic => basic.Connections[0].UseOf(topic).Feed,
                 _ => "none",
             };
             var presence = rooms.Select(room => room.ExpectedPresence).LastOrDefault(presence => presence is not null);
@@ -256,7 +255,7 @@ internal sealed class ModelRun
                 Assert.Equal(room.Feed == Feed.List ? Describe(expected) : [], Describe(room.Room));
             }
 
-            if (!IsLegacyServer)
+            if (!IsBasicHub)
                 Assert.All(_views.Values, view => view.AssertMatches(rooms));
         });
 

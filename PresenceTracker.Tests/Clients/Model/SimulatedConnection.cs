@@ -50,7 +50,7 @@ internal sealed class SimulatedConnection
         Deliver(ref _lastCallAt, TimeSpan.Zero, () =>
         {
             var result =
-                _server.IsLegacy && method is "RenewPresenceToken" or "WatchPresenceKeys" or "WatchPresenceView" or "TrackPresence"
+                _server.IsBasicHub && method is "RenewPresenceToken" or "WatchPresenceKeys" or "WatchPresenceView" or "TrackPresence"
                     ? new Rejection("", "Method does not exist.")
                 : _server.TakeError(method) is { } code ? new Rejection(code, "Injected.")
                 : Execute(method, arguments);
@@ -116,8 +116,6 @@ internal sealed class SimulatedConnection
     {
         if (_feeds.GetValueOrDefault(topic) == "list")
             Send("presence_diff", topic, diff);
-        else if (_feeds.GetValueOrDefault(topic) == "count")
-            StartFeed(topic, "count");
 
         SendViewFrames();
         string[] keys = [key];
@@ -197,16 +195,16 @@ internal sealed class SimulatedConnection
         {
             case "Join" or "TrackPresence" when key is not null && !key.Equals(arguments[1]):
                 return new(PresenceErrorCodes.AlreadyJoined, "Leave first.");
-            case "Join" or "TrackPresence" or "Watch" or "WatchCount" when !_feeds.ContainsKey(topic) && _feeds.Count == _server.TopicsMax:
+            case "Join" or "TrackPresence" or "Watch" when !_feeds.ContainsKey(topic) && _feeds.Count == _server.TopicsMax:
                 return new(PresenceErrorCodes.LimitExceeded, "Too many topics.");
-            case "Join" or "TrackPresence" or "Watch" or "WatchCount" or "ListenToTopic" when _server.Denied.Contains(topic):
+            case "Join" or "TrackPresence" or "Watch" or "ListenToTopic" when _server.Denied.Contains(topic):
                 return Forbidden(topic);
             case "Update" or "SendToTopic" when key is null:
             case "Leave" when !_feeds.ContainsKey(topic):
                 return new(PresenceErrorCodes.NotJoined, "Join first.");
             case "Join":
                 _server.SetPresence(topic, this, (string)arguments[1]!, $"{arguments[2]}");
-                StartFeed(topic, _feeds.GetValueOrDefault(topic) == "count" ? "count" : "list");
+                StartList(topic);
                 break;
             case "TrackPresence":
                 _feeds[topic] = "none";
@@ -214,10 +212,7 @@ internal sealed class SimulatedConnection
                 break;
             case "Watch":
                 _server.SetPresence(topic, this, key: null);
-                StartFeed(topic, "list");
-                break;
-            case "WatchCount":
-                StartFeed(topic, "count");
+                StartList(topic);
                 break;
             case "Update":
                 _server.SetPresence(topic, this, key, $"{arguments[1]}");
@@ -252,13 +247,10 @@ internal sealed class SimulatedConnection
         });
     }
 
-    private void StartFeed(string topic, string feed)
+    private void StartList(string topic)
     {
-        _feeds[topic] = feed;
-        if (feed == "list")
-            Send("presence_state", topic, _server.StateOf(topic));
-        else
-            Send("presence_count", topic, new { keys = _server.StateOf(topic).Count });
+        _feeds[topic] = "list";
+        Send("presence_state", topic, _server.StateOf(topic));
     }
 
     private void Leave(string topic)

@@ -13,11 +13,8 @@ internal sealed class SimulatedServer(int seed = 1) : ModelServer
 
     public Random Random { get; } = new(seed);
 
-    /// <summary>Whether it behaves like 0.3, which has no views, and can neither renew tokens nor reject single keys.</summary>
-    public bool IsLegacy { get; set; }
-
-    /// <summary>Whether published messages have an ID. Those of a node before 0.5 have none.</summary>
-    public bool HasMessageIds { get; set; } = true;
+    /// <summary>Whether it is an application's hub with only the basic methods: no views, token renewal or single rejected keys.</summary>
+    public bool IsBasicHub { get; set; }
 
     public int TopicsMax { get; init; } = 100;
 
@@ -66,7 +63,7 @@ internal sealed class SimulatedServer(int seed = 1) : ModelServer
         {
             name = "tick",
             payload = number,
-            id = IsLegacy || !HasMessageIds ? null : $"{++_lastMessageId}",
+            id = $"{++_lastMessageId}",
         };
         Connections.ForEach(connection => connection.Offer(topic, message));
     }

@@ -11,12 +11,9 @@ public sealed class ClientErrorCodeTests
     [InlineData(Failed + " ForbiddenHubException: banned words such as BannedHubException: x", "Forbidden")]
     [InlineData(Failed, "InternalError")]
     [InlineData("Failed to invoke 'Join' due to an error on the server. HubException: Method does not exist.", "InvalidRequest")]
-    [InlineData(Failed + " HubException: banned until noon", "Banned")]
-    [InlineData(Failed + " HubException: 'key' is null: give one, or sign in", "Unauthenticated")]
-    [InlineData(Failed + " HubException: topics of a connection: 4 is not allowed, at most 3 is (option: TopicsMax)", "LimitExceeded")]
-    [InlineData(Failed + " HubException: shard 3 of this node stays down, and with it this topic", "Unavailable")]
+    [InlineData(Failed + " HubException: banned until noon", null)]
     [InlineData(Failed + " HubException: members only", null)]
-    public void The_code_is_read_from_current_and_older_servers(string error, string? code) =>
+    public void The_code_is_read_from_the_type_name_and_never_from_the_text(string error, string? code) =>
         Assert.Equal(code, new HubException(error).GetErrorCode());
 
     [Fact]

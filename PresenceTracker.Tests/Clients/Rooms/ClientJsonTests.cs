@@ -146,7 +146,7 @@ public sealed class ClientJsonTests : WebServerTest
     private static ChannelReader<RoomMessage> MessagesOf(PresenceRoom room)
     {
         var messages = Channel.CreateUnbounded<RoomMessage>();
-        room.Said += message => messages.Writer.TryWrite(message);
+        room.MessageReceived += message => messages.Writer.TryWrite(message);
         return messages;
     }
 

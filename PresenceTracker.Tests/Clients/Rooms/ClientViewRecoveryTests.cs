@@ -90,15 +90,15 @@ public sealed class ClientViewRecoveryTests
     }
 
     [Fact]
-    public void A_view_fails_on_an_old_server_and_works_after_a_reconnect_to_an_upgraded_one()
+    public void A_view_fails_on_a_basic_hub_and_works_after_a_reconnect_to_one_with_views()
     {
-        var (server, client) = Connect(new() { IsLegacy = true });
+        var (server, client) = Connect(new() { IsBasicHub = true });
         using var counts = client.WatchCounts(["lobby"]);
         server.Time.Advance(seconds: 60);
         Assert.Equal((Failed, false), (counts.Status, counts.IsLoading));
         Assert.Contains("does not support views", counts.Error?.Message, StringComparison.Ordinal);
 
-        server.IsLegacy = false;
+        server.IsBasicHub = false;
         server.DropConnection();
         server.Time.Advance(seconds: 2);
 

@@ -38,15 +38,13 @@ public sealed class ClientViewTests : WebServerTest
         );
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Adding_and_removing_the_list_of_a_joined_topic_shows_others_no_leave(bool hasCount)
+    [Fact]
+    public async Task Adding_and_removing_the_list_of_a_joined_topic_shows_others_no_leave()
     {
         var app = await StartAsync();
         var client = Connect(app);
         var (member, watcher) = (new PresenceRoom(client, Room), new PresenceRoom(client, Room));
-        await (hasCount ? member.JoinAsync("ann", countOnly: true) : member.TrackAsync("ann")).InTime();
+        await member.TrackAsync("ann").InTime();
         await using var others = await app.Tracker.SubscribeAsync(Room);
 
         await watcher.WatchAsync().InTime();

@@ -16,7 +16,7 @@ public sealed class HubClientProgramTests : WebServerTest
         await using var app = await HubApp.StartInMemoryAsync();
         var (client, room) = Open(app);
         var messages = Channel.CreateUnbounded<Player>();
-        room.Said += message => messages.Writer.TryWrite(message.As<Player[]>()![0]);
+        room.MessageReceived += message => messages.Writer.TryWrite(message.As<Player[]>()![0]);
         client.Start();
 
         await room.JoinAsync(
@@ -51,8 +51,8 @@ public sealed class HubClientProgramTests : WebServerTest
         var (client, room) = Open(app);
         var received = new TaskCompletionSource<string>();
         var failed = new TaskCompletionSource<string>();
-        room.Said += _ => throw new InvalidOperationException("The handler failed.");
-        room.Said += message => received.TrySetResult(message.Name);
+        room.MessageReceived += _ => throw new InvalidOperationException("The handler failed.");
+        room.MessageReceived += message => received.TrySetResult(message.Name);
         client.HandlerFailed += error => failed.TrySetResult(error.Message);
         client.Start();
         await room.JoinAsync("ann").InTime();

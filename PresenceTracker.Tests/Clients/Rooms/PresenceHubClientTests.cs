@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using Microsoft.AspNetCore.Builder;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.Transport;
@@ -156,31 +155,6 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     }
 
     [Fact]
-    public async Task A_count_only_room_receives_the_count_and_no_list()
-    {
-        var counts = Channel.CreateUnbounded<int>();
-        _room.Changed += _ => counts.Writer.TryWrite(_room.Count);
-        await App.Tracker.TrackAsync(Topic, "bob", Lease);
-        _client.Start();
-        await _room.JoinAsync("alice", countOnly: true).InTime();
-        await WaitForCountAsync(2);
-
-        await _connection.StopAsync();
-        await App.Tracker.TrackAsync(Topic, "carol", Lease);
-        await WaitForCountAsync(3);
-        Assert.Empty(_room.Keys);
-
-        await _room.LeaveAsync().InTime();
-        await _room.WatchAsync(countOnly: true).InTime();
-        await WaitForCountAsync(2);
-
-        async Task WaitForCountAsync(int expected)
-        {
-            while (await counts.Reader.ReadAsync().AsTask().InTime() != expected) { }
-        }
-    }
-
-    [Fact]
     public async Task Concurrent_functional_updates_each_keep_their_field()
     {
         _client.Start();
@@ -331,25 +305,6 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
         );
     }
 
-    [Theory]
-    [InlineData("the presence tracker has stopped: it was asked to")]
-    [InlineData("shard 3 is not available: it is down after repeated crashes")]
-    public async Task The_client_reconnects_when_a_server_of_0_1_reports_that_it_is_stopping(string error)
-    {
-        var legacy = new LegacyNode(error);
-        await using var app = await HubApp.StartInMemoryAsync(
-            add: services => services.AddSingleton(legacy),
-            map: app => app.MapHub<LegacyHub>("/legacy")
-        );
-        await using var client = new PresenceHubClient(InMemoryServers.ConnectionBuilder().WithUrl(new Uri(app.Url, "/legacy")).Build());
-        client.Start();
-
-        await new PresenceRoom(client, Topic).JoinAsync("alice").InTime();
-
-        Assert.Equal([$"{Topic} alice {{}}", $"{Topic} alice {{}}"], legacy.Joins.Select(join => join.Arguments));
-        Assert.Equal(2, legacy.Joins.DistinctBy(join => join.Connection).Count());
-    }
-
     private static HubConnection ConnectionTo(HubApp app) => InMemoryServers.ConnectionBuilder().WithUrl(app.Hub).Build();
 
     private static Channel<(RoomChangeKind Kind, string Key, bool IsOfKey)[]> ChangesOf(PresenceRoom room)
@@ -380,27 +335,6 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     private sealed class AliceUserIdProvider : IUserIdProvider
     {
         public string GetUserId(HubConnectionContext connection) => "alice";
-    }
-
-    private sealed class LegacyNode(string error)
-    {
-        public ConcurrentQueue<(string Connection, string Arguments)> Joins { get; } = new();
-
-        public void Join(string connection, string arguments)
-        {
-            Joins.Enqueue((connection, arguments));
-            if (Joins.Count == 1)
-                throw new HubException(error);
-        }
-    }
-
-    private sealed class LegacyHub(LegacyNode node) : Hub
-    {
-        public Task Join(string topic, string? key, JsonElement? meta)
-        {
-            node.Join(Context.ConnectionId, $"{topic} {key} {meta}");
-            return Clients.Caller.SendAsync("presence_state", topic, new { });
-        }
     }
 
     private sealed class SwitchableAuthorizer : OpenAuthorizer

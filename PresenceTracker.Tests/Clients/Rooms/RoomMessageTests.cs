@@ -42,8 +42,8 @@ public sealed class RoomMessageTests : HubTest
         var received = new TaskCompletionSource<string>();
         Action<RoomMessage> removed = _ => received.TrySetResult("removed");
         _room.MessageReceived += removed;
-        _room.Said += message => received.TrySetResult(message.Name);
-        _room.Said -= removed;
+        _room.MessageReceived += message => received.TrySetResult(message.Name);
+        _room.MessageReceived -= removed;
         _client.Start();
         await _room.JoinAsync("alice").InTime();
 

@@ -6,13 +6,13 @@ namespace PresenceTracker.Tests.Clients.Rooms;
 public sealed class SharedTopicTests() : HubTest(count: 2)
 {
     [Fact]
-    public async Task Rooms_of_one_client_count_join_and_watch_a_topic_and_have_their_data_when_the_call_returns()
+    public async Task Rooms_of_one_client_join_and_watch_a_topic_and_have_their_data_when_the_call_returns()
     {
         await App.Tracker.TrackAsync(Room, "bob", Owner.Connection("bob"));
         var client = Connect(App);
         var (counter, member, watcher) = (new PresenceRoom(client, Room), new PresenceRoom(client, Room), new PresenceRoom(client, Room));
 
-        await counter.WatchAsync(countOnly: true).InTime();
+        await counter.WatchAsync().InTime();
         Assert.Equal(1, counter.Count);
         await member.JoinAsync("ann").InTime();
         Assert.Contains("bob", member.Keys.Keys);

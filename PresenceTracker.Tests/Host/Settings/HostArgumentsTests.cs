@@ -408,9 +408,14 @@ public sealed class HostArgumentsTests
     }
 
     [Fact]
-    public void Every_hub_property_has_an_option() =>
-        Assert.All(typeof(PresenceHubOptions).GetProperties(), property =>
-            Assert.NotNull(HostOption.Find(HostOption.HubPrefix + property.Name))
+    public void Every_hub_property_has_an_option_unless_it_needs_application_code() =>
+        Assert.Equal(
+            ["AllowConcurrentHubCode", "EnricherCacheTime", "EnricherTimeout"],
+            typeof(PresenceHubOptions)
+                .GetProperties()
+                .Select(property => property.Name)
+                .Where(name => HostOption.Find(HostOption.HubPrefix + name) is null)
+                .Order()
         );
 
     private static HostSettings Read(string[] arguments)

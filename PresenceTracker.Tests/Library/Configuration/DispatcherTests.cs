@@ -68,7 +68,7 @@ public sealed class DispatcherTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_executor_name_of_release_0_2_still_selects_dedicated_threads()
+    public async Task The_executor_name_selects_dedicated_threads()
     {
         var config = ConfigurationFactory.ParseString(
             """

@@ -112,7 +112,6 @@ public sealed class PresenceSettingsTests
             { nameof(PresenceSettings.PresencesMax), "0", "limits.presences = 9", "9" },
             { nameof(PresenceSettings.LastSeenRetention), "", "last-seen-retention = 30 d", "30.00:00:00" },
             { nameof(PresenceSettings.BansBytesMax), "33554432", "limits.bans-size = 16 KiB", "16384" },
-            { nameof(PresenceSettings.MessagePort), "0", "message-port = 4054", "4054" },
             { nameof(PresenceSettings.MessageBytesMax), "1048576", "messages.size = 2 KB", "2000" },
             { nameof(PresenceSettings.MessageSubscriberQueueBytesMax), "4194304", "messages.subscriber-queue = 3 KiB", "3072" },
             { nameof(PresenceSettings.MessageSendQueueBytesMax), "67108864", "messages.send-queue = 8 MiB", "8388608" },
@@ -302,7 +301,7 @@ public sealed class PresenceSettingsTests
             )
         );
 
-        // Earlier releases keep these quotes, and all nodes must agree on the cluster name.
+        // Single quotes are part of the value in HOCON, and all nodes must agree on the cluster name.
         Assert.Equal("'tis", settings.ClusterName);
         Assert.Equal("'tis", Read("presence.cluster-name = 'tis // note: it's ours").ClusterName);
         Assert.Equal("'chat'", Read("presence.cluster-name = 'chat'").ClusterName);

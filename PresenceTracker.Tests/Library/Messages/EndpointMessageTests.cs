@@ -43,7 +43,7 @@ public sealed class EndpointMessageTests : IAsyncLifetime
         await ann.InvokeAsync("SendToTopic", Room, "new_msg", new { text = "Grüße" }).InTime();
 
         const string Expected = """{"name":"new_msg","payload":{"text":"Grüße"},"sender":"ann"}""";
-        Assert.Equal($"{Room} {Expected}", await received.Reader.ReadAsync().AsTask().InTime());
+        Assert.StartsWith($"{Room} {Expected[..^1]},\"id\":", await received.Reader.ReadAsync().AsTask().InTime(), StringComparison.Ordinal);
         Assert.Equal(Expected, await NextMessageAsync(events));
 
         await bob.InvokeAsync("UnlistenToTopic", Room).InTime();
@@ -89,7 +89,7 @@ public sealed class EndpointMessageTests : IAsyncLifetime
         await using var bobsClient = new PresenceHubClient(new HubConnectionBuilder().WithUrl(_b.Hub).Build());
         var (ann, bob) = (new PresenceRoom(annsClient, Room), new PresenceRoom(bobsClient, Room));
         var received = Channel.CreateUnbounded<(string, int, string?)>();
-        bob.Said += message => received.Writer.TryWrite((message.Name, message.As<int>(), message.Sender));
+        bob.MessageReceived += message => received.Writer.TryWrite((message.Name, message.As<int>(), message.Sender));
         annsClient.Start();
         bobsClient.Start();
         await ann.JoinAsync("ann").InTime();

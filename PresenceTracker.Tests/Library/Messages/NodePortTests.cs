@@ -22,7 +22,7 @@ public sealed class NodePortTests : WebServerTest
         var third = DisposeAfterTest(await HubApp.StartAsync(network.Serve(ports[2])));
         var receiver = DisposeAfterTest(await HubApp.StartAsync(network.Serve(ports[1]), third));
         var sender = DisposeAfterTest(
-            await HubApp.StartAsync($"{network.Serve(ports[0])}, presence.message-port = 4054", third, add: services =>
+            await HubApp.StartAsync(network.Serve(ports[0]), third, add: services =>
                 services.AddSingleton<ILoggerProvider>(log)
             )
         );
@@ -38,7 +38,6 @@ public sealed class NodePortTests : WebServerTest
         }
 
         Assert.InRange(network.BytesCarried, 300 * 10_000, long.MaxValue);
-        await LogsAsync("presence.message-port (--message-port) is ignored");
 
         // The receiver must notice the broken link too, although it sends no messages.
         network.Partition(ports[0], [ports[1]], manner);

@@ -51,7 +51,7 @@ public sealed class AzureSignalRTests : WebServerTest
         await bob.JoinAndReadStateAsync(Room, "bob");
         Assert.Equal(["bob"], (await ann.NextDiffAsync()).Joins);
 
-        await app.Services.GetRequiredService<HubPresence>().BanAsync("bob", TimeSpan.FromHours(1), "spam");
+        await app.Services.GetRequiredService<Tracker>().BanAsync("bob", TimeSpan.FromHours(1), "spam");
 
         Assert.Equal(["bob"], (await ann.NextDiffAsync()).Leaves);
         await bob.CloseErrorAsync();

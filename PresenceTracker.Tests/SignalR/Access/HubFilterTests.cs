@@ -225,7 +225,7 @@ public sealed class HubFilterTests : HubFilterTestBase
     }
 
     [Fact]
-    public async Task The_client_falls_back_if_a_filter_allows_only_older_methods()
+    public async Task The_client_falls_back_if_a_filter_allows_only_basic_methods()
     {
         await ConnectAsync(AllowList());
         var client = DisposeAfterTest(InMemoryServers.NewClient($"{App.Hub}"));
@@ -238,17 +238,13 @@ public sealed class HubFilterTests : HubFilterTestBase
     }
 
     [Fact]
-    public async Task A_derived_hub_keeps_its_own_methods_that_have_the_names_of_newer_ones()
+    public async Task A_derived_hub_whose_own_method_has_the_name_of_a_built_in_one_fails_at_startup()
     {
-        await using var app = await HubApp.StartInMemoryAsync(map: routes => routes.MapHub<NamesakeHub>("/own"));
-        await using var plain = await SignalRClient.ConnectAsync(new Uri(app.Url, "/own"));
-        await using var client = InMemoryServers.NewClient($"{app.Url}own");
-        client.Start();
+        var error = await Assert.ThrowsAsync<NotSupportedException>(() =>
+            HubApp.StartInMemoryAsync(map: routes => routes.MapHub<NamesakeHub>("/own"))
+        );
 
-        Assert.Equal("page home", (await plain.CallAsync("TrackPresence", "home")).GetString());
-        Assert.Equal("view home", (await plain.CallAsync("WatchPresenceView", "home")).GetString());
-        await new PresenceRoom(client, Room).TrackAsync("ann").InTime();
-        Assert.Single(app.Tracker.List(Room));
+        Assert.Contains("'TrackPresence'", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -295,9 +291,6 @@ public sealed class HubFilterTests : HubFilterTestBase
     private sealed class NamesakeHub(HubPresence presence) : PresenceHub(presence)
     {
         public object? TrackPresence(string page) => Context.Items["location"] = $"page {page}";
-
-        [HubMethodName("watchPresenceView")]
-        public object? Open(string view) => Context.Items["location"] = $"view {view}";
     }
 
     private sealed class MembersHub(HubPresence presence) : PresenceHub(presence)

@@ -144,7 +144,7 @@ public sealed class NewTokenTests : WebServerTest
             return hangs ? new TaskCompletionSource().Task : throw new InvalidOperationException("The database is down.");
         };
 
-        await app.Presence.ReauthorizeAsync("ann");
+        await app.Tracker.ReauthorizeAsync("ann");
         await asked.Task.InTime();
         if (hangs)
             _time.Advance(TimeSpan.FromSeconds(5));

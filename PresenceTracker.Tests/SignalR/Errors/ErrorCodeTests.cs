@@ -41,10 +41,10 @@ public sealed class ErrorCodeTests
     }
 
     [Fact]
-    public async Task Hub_refusals_have_their_code_and_keep_the_text_that_released_clients_match()
+    public async Task Hub_refusals_have_their_code()
     {
         await using var app = await HubApp.StartInMemoryAsync(configure: options => (options.TopicsMax, options.KeysMax) = (2, 1));
-        await app.Presence.BanAsync("bob", TimeSpan.FromMinutes(1));
+        await app.Tracker.BanAsync("bob", TimeSpan.FromMinutes(1));
         await using var hub = await SignalRClient.ConnectAsync(app);
         await hub.JoinAsync("a", "ann");
 
@@ -69,40 +69,10 @@ public sealed class ErrorCodeTests
     }
 
     [Fact]
-    public void The_text_that_released_clients_match_never_changes()
-    {
-        Assert.Equal("'key' is null: give one, or sign in", LegacyFragments.NoUser);
-        Assert.Equal(" of this node stays down", LegacyFragments.ShardDown);
-        Assert.Equal("has not joined", LegacyFragments.NotJoined);
-    }
-
-    [Fact]
-    public void Exceptions_contain_the_text_that_released_clients_match()
-    {
-        PresenceException[] limits =
-        [
-            new InvalidMetaException("1", "fault", "meta"),
-            new InvalidPayloadException("1", "fault", "payload"),
-            .. Enum.GetValues<PresenceErrorCode>().Select(code => new LimitExceededException("limit", "2", "1", "Max") { Code = code }),
-        ];
-
-        // After a limit or a ban, those clients know that a new token does not help.
-        Assert.All(limits, limit => Assert.Contains("(option: ", Refusal.Of(limit).Message, StringComparison.Ordinal));
-        Assert.StartsWith("banned ", new PresenceBan(DateTimeOffset.UnixEpoch, "spam", "room").ToString(), StringComparison.Ordinal);
-
-        // They drop everything up to this text from the error of a hub call.
+    public void Each_code_is_in_the_name_of_its_hub_exception() =>
         Assert.All(Enum.GetValues<PresenceErrorCode>(), code =>
             Assert.Equal($"{code}HubException", CodedHubExceptions.Create(code, "").GetType().Name)
         );
-
-        // They reconnect after a stop or after "it is down after repeated crashes", so an ordinary refusal must contain neither.
-        Assert.Contains("the presence tracker has stopped", new TrackerStoppedException("why").Message, StringComparison.Ordinal);
-
-        var down = Refusal.Of(new ShardUnavailableException(3, cause: null));
-        Assert.Equal(PresenceErrorCode.Unavailable, down.Code);
-        Assert.Contains(LegacyFragments.ShardDown, down.Message, StringComparison.Ordinal);
-        Assert.DoesNotContain("it is down after repeated crashes", down.Message, StringComparison.Ordinal);
-    }
 
     private sealed class RefusesWithTopicAsCode : OpenAuthorizer
     {

@@ -4,11 +4,11 @@ using PresenceTracker.SignalR.Http;
 
 namespace PresenceTracker.Tests.SignalR.Http;
 
-/// <summary>An application's endpoint filter can read a request's values by their position, which must stay as in release 0.5.</summary>
+/// <summary>An application's endpoint filter can read a request's values by their position, so new parameters go last.</summary>
 public sealed class EndpointFilterTests
 {
     [Fact]
-    public async Task A_filter_finds_each_value_of_a_request_at_its_released_position()
+    public async Task A_filter_finds_each_value_of_a_request_at_a_stable_position()
     {
         // Each value of a request is the name of its parameter. The underscore marks an argument that is not a value.
         (string Method, string Path, string Arguments)[] routes =

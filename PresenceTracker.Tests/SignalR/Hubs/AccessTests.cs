@@ -97,7 +97,7 @@ public sealed class AccessTests
     public async Task A_user_banned_from_a_topic_cannot_read_it_on_any_transport()
     {
         await using var app = await HubApp.StartInMemoryAsync(map: HubApp.SignInByQuery);
-        await app.Presence.BanAsync("bob", TimeSpan.FromMinutes(5), "spam", "room:1");
+        await app.Tracker.BanAsync("bob", TimeSpan.FromMinutes(5), "spam", "room:1");
         await using var bob = await SignalRClient.ConnectAsync(new Uri(app.Hub, "?user=bob"));
 
         foreach (var method in (string[])["Watch", "WatchCount", "List", "ListenToTopic"])

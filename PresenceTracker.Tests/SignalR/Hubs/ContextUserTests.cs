@@ -3,6 +3,7 @@ using System.Security.Claims;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Connections;
+using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs;
@@ -20,6 +21,7 @@ public sealed class ContextUserTests : WebServerTest
     );
 
     private readonly ConcurrentQueue<(string? Role, HubCallerContext Context)> _calls = [];
+    private readonly RecordingLoggerProvider _log = new("Microsoft.AspNetCore.SignalR");
     private volatile string _token = Token("staff", hours: 1);
     private volatile Task _watchGate = Task.CompletedTask;
     private HubApp _app = null!;
@@ -42,6 +44,22 @@ public sealed class ContextUserTests : WebServerTest
         Assert.Equal(("staff", "guest"), (first.Role, last.Role));
         Assert.Equal(hasField, first.Context.ConnectionId == last.Context.ConnectionId);
         Assert.Equal(["ann"], _app.Tracker.List(Room).Keys);
+    }
+
+    [Theory]
+    [InlineData("RenewPresenceToken")]
+    [InlineData("renewpresencetoken")]
+    public async Task A_renewed_token_stays_out_of_the_debug_log(string method)
+    {
+        var connection = await BuildAsync(hasField: true, HttpTransportType.WebSockets);
+        await connection.StartAsync().InTime();
+        var renewed = Token("guest", hours: 2);
+
+        await connection.InvokeAsync(method, renewed).InTime();
+
+        Assert.Equal("guest", await ListAsync(connection));
+        Assert.Contains(_log.Entries, entry => entry.Text.Contains("[redacted]", StringComparison.Ordinal));
+        Assert.DoesNotContain(_log.Entries, entry => entry.Text.Contains(renewed, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -166,6 +184,7 @@ public sealed class ContextUserTests : WebServerTest
                 {
                     TestTokens.AddTo(services);
                     filter.AddTo(services);
+                    services.AddLogging(logging => logging.AddProvider(_log).AddFilter<RecordingLoggerProvider>(null, LogLevel.Debug));
                     if (!hasField)
                         services.AddSingleton(SignalRInternals.Current with { User = null });
                 },

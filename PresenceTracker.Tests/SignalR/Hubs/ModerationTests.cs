@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Time.Testing;
-using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.SignalR.Hubs;
@@ -7,7 +6,7 @@ namespace PresenceTracker.Tests.SignalR.Hubs;
 /// <summary>Kicks and bans, including those of users who are connected to another server.</summary>
 public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace = 1 h", HubApp.SignInByQuery)
 {
-    private HubPresence Moderator => App.Presence;
+    private Tracker Moderator => App.Tracker;
 
     [Fact]
     public async Task A_kicked_user_receives_the_reason_and_leaves_without_a_grace_period()
@@ -152,7 +151,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         await reconnected.WaitAsync().InTime();
         await cas.InvokeAsync("Join", "lobby", "cas", null).InTime();
 
-        await Other.Presence.BanAsync("cas", TimeSpan.FromMinutes(5), "more spam");
+        await Other.Tracker.BanAsync("cas", TimeSpan.FromMinutes(5), "more spam");
         Assert.Contains("more spam", (await closed.Task.InTime())!.Message, StringComparison.Ordinal);
     }
 
@@ -191,7 +190,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         await socket.SendAsync("""[null,"9","phoenix","heartbeat",{}]""");
         await socket.ReadRepliesAsync(2);
         await authorizer.Asked.InTime();
-        await app.Presence.DisconnectAsync("ann", "spam");
+        await app.Tracker.DisconnectAsync("ann", "spam");
 
         List<string> frames = [];
         while (!frames.Exists(frame => frame.Contains("silent", StringComparison.Ordinal)))
@@ -240,7 +239,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         await using var curious = await SignalRClient.ConnectAsync(Other);
         await curious.GetRejectionAsync("IsOnline", (object)new[] { "banned:ann" });
 
-        await Other.Presence.UnbanAsync("ann");
+        await Other.Tracker.UnbanAsync("ann");
         await using var again = await SignalRClient.ConnectAsync(Other);
         await again.JoinAsync(Room, "ann");
     }
@@ -268,7 +267,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         );
 
         await Expect.UntilAsync(() => !Other.Tracker.IsOnline("ben"), "ben to be gone");
-        await Moderator.BanAsync("cid", TimeSpan.FromMinutes(5), reason: null!);
+        await Moderator.BanAsync("cid", TimeSpan.FromMinutes(5));
         await Expect.UntilAsync(() => App.Tracker.FindBan(Room, "cid") is not null, "cid to be banned");
     }
 
@@ -282,7 +281,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         await authorizer.Asked.InTime();
 
         var enforced = NextBanEnforcedAsync(app);
-        await app.Presence.BanAsync("ann", TimeSpan.FromMinutes(5));
+        await app.Tracker.BanAsync("ann", TimeSpan.FromMinutes(5));
         await enforced.InTime();
         authorizer.Answer.SetResult();
 
@@ -312,7 +311,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         await using var full = await HubApp.StartInMemoryAsync("presence.limits.presences = 1");
         await full.Tracker.TrackAsync(Room, "ann", Owner.Connection("c1"));
 
-        await full.Presence.BanAsync("ben", TimeSpan.FromMinutes(5));
+        await full.Tracker.BanAsync("ben", TimeSpan.FromMinutes(5));
 
         Assert.Contains("banned until", await RefusalAsync(full, Room, "ben"), StringComparison.Ordinal);
     }
@@ -341,7 +340,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
             new PresenceTrackerOptions { Seeds = { web.Tracker.Self.Address }, Hocon = "akka.loglevel = WARNING" + InMemoryTransport.Hocon }
         );
         await game.Tracker.Ready.InTime();
-        await web.Presence.BanAsync("ann", TimeSpan.FromHours(48), "spam");
+        await web.Tracker.BanAsync("ann", TimeSpan.FromHours(48), "spam");
         await Expect.UntilAsync(() => game.Tracker.FindBan(Room, "ann") is not null, "the game server to know the ban");
 
         await web.StopAsync();
@@ -361,7 +360,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         await using var app = await HubApp.StartInMemoryAsync(add: services =>
             services.AddPresenceTracker(options => options.TimeProvider = clock)
         );
-        await app.Presence.BanAsync("ann", TimeSpan.FromMinutes(5));
+        await app.Tracker.BanAsync("ann", TimeSpan.FromMinutes(5));
         Assert.Contains("banned until 2000-01-01 00:05 UTC", await RefusalAsync(app, Room, "ann"), StringComparison.Ordinal);
 
         clock.Advance(TimeSpan.FromMinutes(6));

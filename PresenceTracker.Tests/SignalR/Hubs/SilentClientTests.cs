@@ -35,7 +35,7 @@ public sealed class SilentClientTests
             await client.StopAsync().InTime();
 
         await Expect.UntilAsync(() => !app.Tracker.IsOnline("ann"), "ann to leave");
-        Assert.Equal(timesOut ? Silence : TimeSpan.Zero, app.Tracker.GoneFor("ann"));
+        Assert.Equal(timesOut ? Silence : TimeSpan.Zero, app.Tracker.Clock.GetUtcNow() - await app.Tracker.LastSeenAsync("ann"));
     }
 
     [Fact]
@@ -106,7 +106,7 @@ public sealed class SilentClientTests
         recorder.Connection!.Abort();
 
         await Expect.UntilAsync(() => !app.Tracker.IsOnline("ann"), "ann to leave");
-        Assert.Equal(Silence, app.Tracker.GoneFor("ann"));
+        Assert.Equal(Silence, app.Tracker.Clock.GetUtcNow() - await app.Tracker.LastSeenAsync("ann"));
     }
 
     private void Advance(TimeSpan time)

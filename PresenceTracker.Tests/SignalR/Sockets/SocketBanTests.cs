@@ -18,7 +18,7 @@ public sealed class SocketBanTests
         await ann.SendAsync("""["2","2","silent","phx_join",{"key":"ann"}]""");
         await authorizer.Asked.InTime();
 
-        await app.Presence.BanAsync("ann", TimeSpan.FromMinutes(5), "spam", topic: "room:1");
+        await app.Tracker.BanAsync("ann", TimeSpan.FromMinutes(5), "spam", topic: "room:1");
 
         Assert.Equal(
             """["1","1","room:1","phx_close",{"reason":"spam","code":"Disconnected"}]""",
@@ -36,7 +36,7 @@ public sealed class SocketBanTests
         // The state can arrive before the server has finished the join, and a ban rejects a join that is in progress.
         await ann.HeartbeatAsync();
 
-        await app.Presence.BanAsync("ann", TimeSpan.FromMinutes(5), "spam", topic: "room:1");
+        await app.Tracker.BanAsync("ann", TimeSpan.FromMinutes(5), "spam", topic: "room:1");
 
         Assert.Equal(
             """["1","1","room:1","phx_close",{"reason":"spam","code":"Disconnected"}]""",

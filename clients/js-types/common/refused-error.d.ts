@@ -9,7 +9,7 @@ export interface Notice {
 /** The server rejected a call, or ended a subscription or the connection. `message` is for people; use `code` in your program. */
 export declare class RefusedError extends Error {
     readonly name = "RefusedError";
-    /** The stable error code. It can be undefined if the server is older than 0.3, or your own hub method threw the error. */
+    /** The stable error code. It can be undefined if your own hub method or filter threw the error. */
     readonly code: PresenceErrorCode | undefined;
     constructor(message?: string, options?: ErrorOptions & {
         code?: PresenceErrorCode | undefined;

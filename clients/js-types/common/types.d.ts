@@ -41,7 +41,7 @@ export interface PageRange extends PageFilter {
 export interface PageFilter {
     /**
      * Only the first 100 users in whose `SortBy` field each word of this text begins a word, ignoring case and accents: "doe j" finds
-     * Jane Doe. At most 256 characters. Needs a server of version 0.6 or later.
+     * Jane Doe. At most 256 characters.
      */
     search?: string | undefined;
     /** Only users whose `SortBy` field starts with this text, ignoring case and accents. At most 256 characters. */
@@ -114,6 +114,6 @@ export interface TopicMessage {
     name: string;
     payload: unknown;
     sender: string | null;
-    /** The same on every node. Absent if the message passed through a server before 0.5. */
+    /** The same on every node. An application's own hub may send none. */
     id?: string;
 }

@@ -21,11 +21,6 @@ export declare const MODES: {
         readonly feed: "list";
         readonly sameDataAs: "watch";
     };
-    readonly joinCount: {
-        readonly isPresent: true;
-        readonly feed: "count";
-        readonly sameDataAs: "watchCount";
-    };
     readonly track: {
         readonly isPresent: true;
         readonly feed: undefined;
@@ -35,11 +30,6 @@ export declare const MODES: {
         readonly isPresent: false;
         readonly feed: "list";
         readonly sameDataAs: "join";
-    };
-    readonly watchCount: {
-        readonly isPresent: false;
-        readonly feed: "count";
-        readonly sameDataAs: "joinCount";
     };
     readonly listen: {
         readonly isPresent: false;

@@ -251,7 +251,6 @@ export class PresenceClient extends Unproxied {
   #sessionStarted(session: Session): void {
     this.#hasConnected = true;
     this.#tokens.sessionStarted(session);
-    this.topics.inbox.beginConnection(); // The new connection may repeat recent messages.
     this.reconciler.run();
     this.#publish(undefined);
     if (!session.ended.aborted && !this.reconciler.isRestoring) {

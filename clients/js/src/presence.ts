@@ -1,6 +1,5 @@
 import { notAwaited } from "./common/awaited.js";
 import { Listeners } from "./common/listeners.js";
-import { logUnknown } from "./common/options.js";
 import { RefusedError } from "./common/refused-error.js";
 import type {
   AnyMeta, Entries, Entry, JoinCallback, LeaveCallback, MessageCallback, SubscriptionStatus, UpdateCallback,
@@ -21,8 +20,6 @@ export interface PresenceEvents<TMeta extends object = AnyMeta> {
   messagesMissed: (topic: string) => void;
   status: (status: SubscriptionStatus, error: RefusedError | undefined) => void;
 }
-
-type FeedOptions = { countOnly?: boolean | undefined };
 
 const EVENTS = ["join", "leave", "update", "sync", "error", "messagesMissed", "status"] as const;
 
@@ -57,10 +54,10 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
   /** The presences in the topic, by key. Do not modify it. It is empty until the first state arrives, and after `leave`. */
   get state(): Entries<TMeta> {
     const open = this.#open;
-    return open?.request.hasData && open.request.feed === "list" ? open.topic.data.entries : this.#noEntries;
+    return open?.request.hasData ? open.topic.data.entries : this.#noEntries;
   }
 
-  /** The number of keys in the topic. Also available with `countOnly`. */
+  /** The number of keys in the topic. */
   get count(): number {
     return this.#open?.request.hasData ? this.#open.topic.data.count : 0;
   }
@@ -151,26 +148,22 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
   }
 
   /**
-   * Joins the topic. Waits for a connection if there is none, and then for the first list or count.
+   * Joins the topic. Waits for a connection if there is none, and then for the first list.
    * @param key Omit it to use the id of the authenticated user.
-   * @param countOnly Receive only `count`, by default at most once per second, instead of the list. Prefer `track` with
-   * `client.watchCounts`. It requires permission to list the topic.
    * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the join.
    */
-  async join(key?: string | null, meta?: TMeta, { countOnly = false, ...others }: FeedOptions = {}): Promise<string> {
-    logUnknown(this.#client.internalLog, others, "countOnly");
-    return this.#enter(countOnly ? "count" : "list", { key: key ?? undefined, metaJson: toMetaJson(meta) });
+  async join(key?: string | null, meta?: TMeta): Promise<string> {
+    return this.#enter("list", { key: key ?? undefined, metaJson: toMetaJson(meta) });
   }
 
-  /** Like `join`, but receives neither the list nor the count, so `state` stays empty. Use a view to show some of the users. */
+  /** Like `join`, but does not receive the list, so `state` stays empty. Use a view to show some of the users. */
   async track(key?: string | null, meta?: TMeta): Promise<string> {
     return this.#enter(undefined, { key: key ?? undefined, metaJson: toMetaJson(meta) });
   }
 
   /** Receives the topic's list without being listed, until you call `leave`. Otherwise the same as `join`. */
-  async watch({ countOnly = false, ...others }: FeedOptions = {}): Promise<void> {
-    logUnknown(this.#client.internalLog, others, "countOnly");
-    await this.#enter(countOnly ? "count" : "list");
+  async watch(): Promise<void> {
+    await this.#enter("list");
   }
 
   /**

@@ -65,9 +65,6 @@ export interface UsePresenceOptions<TMeta extends object = AnyMeta> {
 
   /** Receive the list without being listed. */
   watchOnly?: boolean | undefined;
-
-  /** Receive only `count`, and leave `users` empty. Prefer `useTrackPresence` with `usePresenceCounts`. */
-  countOnly?: boolean | undefined;
 }
 
 export interface UseMessagesOptions {
@@ -122,16 +119,16 @@ export function PresenceProvider(props: PresenceProviderProps<TokenCallback | Ab
  */
 export function usePresence<TMeta extends object = AnyMeta>(
   topic: string,
-  { key, meta, watchOnly = false, countOnly = false, ...others }: UsePresenceOptions<TMeta> = {},
+  { key, meta, watchOnly = false, ...others }: UsePresenceOptions<TMeta> = {},
 ): TopicSnapshot<TMeta> {
   const store = useStore("usePresence");
-  useUnknownOptions(store, others, "key, meta, watchOnly or countOnly");
+  useUnknownOptions(store, others, "key, meta or watchOnly");
   useAwaitedCheck(store, meta);
-  const mode = `${watchOnly ? "watch" : "join"}${countOnly ? "Count" : ""}` as const;
+  const mode = watchOnly ? "watch" : "join";
   return useRequest(store, { topic, mode, key, metaJson: watchOnly ? undefined : JSON.stringify(meta) });
 }
 
-/** Joins a topic like `usePresence`, but receives neither its list nor its count. */
+/** Joins a topic like `usePresence`, but does not receive its list. */
 export function useTrackPresence<TMeta extends object = AnyMeta>(
   topic: string,
   { key, meta, ...others }: Pick<UsePresenceOptions<TMeta>, "key" | "meta"> = {},
@@ -209,13 +206,6 @@ export function usePresenceCounts<TMeta extends object = AnyMeta>(
   const preview = previewOf(options);
   const names = useStableArray("topics", topics);
   return useView("usePresenceCounts", useMemo(() => ({ kind: "counts", names, preview }), [names, preview])) as CountsSnapshot<TMeta>;
-}
-
-/** Returns the number of users in a topic, without joining it or receiving its list. Prefer `usePresenceCounts`. */
-export function usePresenceCount(topic: string): Omit<TopicSnapshot, "users"> {
-  const store = useStore("usePresenceCount");
-  useEffect(() => store.addTopic({ topic, mode: "watchCount" }), [store, topic]);
-  return useSnapshot(store, topic, "watchCount");
 }
 
 /**

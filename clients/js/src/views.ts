@@ -182,7 +182,7 @@ export class PageView<TMeta extends object = AnyMeta> extends View {
    * sent, at most ten times per second. An unknown option is skipped, and logged as an error.
    */
   setRange({ offset = 0, limit, search, prefix, group, anchor, anchorRow, ...others }: PageRange): void {
-    // Unused members are omitted, because older servers reject them.
+    // Unused members are omitted, so that equal queries have equal JSON.
     const used = Object.entries({ search, prefix, group, anchor, anchorRow }).filter(([, value]) => (value ?? "") !== "");
     const query: ViewQuery = { topic: this.topic, offset, limit, ...Object.fromEntries(used) };
     logUnknown(this.log, others, "offset, limit, search, prefix, group, anchor or anchorRow");

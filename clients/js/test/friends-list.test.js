@@ -79,9 +79,9 @@ test("tells when somebody was last seen, by this computer's clock", async () => 
 });
 
 /** Refuses the next call, and says which keys it had. */
-async function refuse(hub, reason) {
+async function refuse(hub, reason, code) {
   const call = await hub.call();
-  call.refuse(reason);
+  call.refuse(reason, code);
   return call.text[1];
 }
 
@@ -133,7 +133,7 @@ test("each key has its turn, also where the server has refused all by name", asy
 test("the number in a limit names no key", async () => {
   const { hub, client, friends } = started();
   friends.add("1", "2", "3");
-  await refuse(hub, "keys: 3 is not allowed, at most 2 is (option: KeysMax)");
+  await refuse(hub, "keys: 3 is not allowed, at most 2 is (option: KeysMax)", "LimitExceeded");
   assert.deepEqual((await hub.answer())[1], ["1", "2", "3"]);
   await client.stop();
 });

@@ -39,8 +39,10 @@ test("exceptions from callbacks and unknown options go to the logger", async t =
   const { client, room, done, lines } = await joinWithLogger(t);
   room.on("chat", () => Promise.reject(new Error("Broken.")));
   await done(room.send("chat"));
-  await done(Promise.all(["a", "b"].map(topic => new Presence(client, topic).watch({ count: true }))));
-  assert.deepEqual(lines.error, ["Error: Broken.", 'RefusedError: Unknown option "count". Expected countOnly.']);
+  await done(["a", "b"].forEach(topic => client.watchPage(topic, { limit: 5, count: true })));
+  assert.deepEqual(lines.error, [
+    "Error: Broken.", 'RefusedError: Unknown option "count". Expected offset, limit, search, prefix, group, anchor or anchorRow.',
+  ]);
 });
 
 test("invalid client options are rejected with their cause", () => {

@@ -26,7 +26,7 @@ async function convergence(folder) {
   const jitters = fc.noShrink(fc.array(fc.integer({ min: 1, max: 99 }), { minLength: 7, maxLength: 7 }));
 
   // Most tokens outlast the history, because a renewal or an expiry would repair a client that has diverged.
-  const servers = fc.constantFrom({ isLegacy: true }, {}, { tokenSeconds: 60 });
+  const servers = fc.constantFrom({ isBasicHub: true }, {}, { tokenSeconds: 60 });
 
   // In a third of the histories, the client borrows a HubConnection from the application instead of creating one.
   const borrowings = fc.constantFrom(false, false, true);

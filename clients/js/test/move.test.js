@@ -8,7 +8,7 @@ const NUMBERS = Array.from({ length: 100 }, (_, index) => index);
 const openSockets = network => network.sockets.filter(socket => socket.readyState === 1);
 
 /** Asks Ann to move while numbers are published. They reach her old and her new node after the two lags. */
-async function move(t, { lags = [300, 0], rejectedSockets = 0, hasIds = true, each = () => {} }) {
+async function move(t, { lags = [300, 0], rejectedSockets = 0, each = () => {} }) {
   const { server, join, wait } = setUp(t);
   server.lag = lags[0];
   const ann = await join("ann", undefined, { isOwned: true });
@@ -21,7 +21,7 @@ async function move(t, { lags = [300, 0], rejectedSockets = 0, hasIds = true, ea
   server.lag = lags[1];
   Object.assign(network, { rejectedSockets, latency: 20 }).askToMove();
   for (const payload of NUMBERS) {
-    server.publish("room", { name: "chat", payload, id: hasIds ? `${payload}` : undefined });
+    server.publish("room", { name: "chat", payload, id: `${payload}` });
     each(ann, payload);
     await wait(15);
   }
@@ -97,27 +97,18 @@ testAtEachMoment(
   (_, code) => assert.equal(code, "Forbidden"),
 );
 
-for (const lags of [[300, 0], [0, 300], [0, 3000]]) {
-  test(`messages without an ID are delivered once in a move, and a possible gap is reported: lags of ${lags}`, async t => {
-    const { messages, missed } = await move(t, { hasIds: false, lags });
-    assert.deepEqual([messages, [...new Set(missed)]], [NUMBERS, ["room"]]);
-  });
-}
-
-for (const [ids, pause, count] of [[["a", "b"], 0, 2], [["a"], 0, 1], [[undefined, "b"], 0, 1], [[], 0, 1], [[], 11_000, 2]]) {
-  test(`equal content just after a reconnect is a duplicate unless both have IDs: ${JSON.stringify({ ids, pause })}`, async t => {
-    const { join, wait, server } = setUp(t);
-    const { network, messages, room } = await join("ann");
-    server.publish("room", { name: "chat", payload: 1, id: ids[0] });
-    await wait(100);
-    network.drop();
-    await wait(2000 + pause);
-    const missed = record(room, "messagesMissed");
-    server.publish("room", { name: "chat", payload: 1, id: ids[1] });
-    await wait(100);
-    assert.deepEqual([messages.length, missed.length], [count, 2 - count]);
-  });
-}
+test("a new message with equal content just after a reconnect is delivered", async t => {
+  const { join, wait, server } = setUp(t);
+  const { network, messages, room } = await join("ann");
+  server.publish("room", { name: "chat", payload: 1, id: "a" });
+  await wait(100);
+  network.drop();
+  await wait(2000);
+  const missed = record(room, "messagesMissed");
+  server.publish("room", { name: "chat", payload: 1, id: "b" });
+  await wait(100);
+  assert.deepEqual([messages, missed], [[1, 1], []]);
+});
 
 test("equal messages without an ID are all delivered on one connection", async t => {
   const { join, wait, server } = setUp(t);

@@ -25,7 +25,7 @@ for (const [reason, sent, code] of [
   ["no", "Banned", "Banned"],
   ["a reason that quotes BannedHubException: x", "Forbidden", "Forbidden"],
   ["the presence tracker has stopped", "Forbidden", "Forbidden"],
-  ["banned until noon", "", "Banned"],
+  ["banned until noon", "", undefined],
   ["members only", "", undefined],
 ]) {
   test(`"${sent}HubException: ${reason}" has the code ${code}`, async t => {

@@ -163,20 +163,6 @@ test("a join whose connection breaks is made on the next one", async () => {
   await client.stop();
 });
 
-for (const reason of ["the presence tracker has stopped: it was asked to", "shard 3 is not available: it is down after repeated crashes"]) {
-  test(`a join that a node answers by "${reason}" is made on the next connection`, async () => {
-    const { hub, client } = await started();
-    const { presence } = watched(client, "room");
-    const join = presence.join("ann");
-    (await hub.call()).refuse(reason);
-    client.connectNow();
-
-    assert.deepEqual(await hub.answer("1"), ["Join", "room", "ann", {}]);
-    assert.equal(await join, "1");
-    await client.stop();
-  });
-}
-
 test("an update on a socket that has begun to close is made on the next connection", async t => {
   const client = clientOfSockets(t);
   client.start();
@@ -354,37 +340,6 @@ test("who watches is told who is there, on the next connection too, and has no m
   const leave = presence.leave();
   assert.deepEqual(await hub.answer(), ["Leave", "room"]);
   await leave;
-  await client.stop();
-});
-
-test("a room of thousands can be joined and watched without being told who is there", async () => {
-  const { hub, client } = await started();
-  const { presence, taken } = watched(client, "room");
-  const join = presence.join("ann", { n: 1 }, { countOnly: true });
-  for (const connection of ["1", "2"]) {
-    assert.deepEqual(await hub.answer(), ["WatchCount", "room"]);
-    assert.deepEqual(await hub.answer(connection), ["Join", "room", "ann", { n: 1 }]);
-    assert.equal(await join, "1");
-    hub.send("presence_count", "room", { keys: 4000, metas: 4100 });
-    assert.deepEqual([presence.count, presence.list(), taken()], [4000, [], ["sync"]]);
-    hub.break();
-  }
-
-  await presence.leave();
-  assert.equal(presence.count, 0);
-  const watch = presence.watch({ countOnly: true });
-  assert.deepEqual(await hub.answer(), ["WatchCount", "room"]);
-  await watch;
-  await client.stop();
-});
-
-test("who is refused a room is told its count no more", async () => {
-  const { hub, client } = await started();
-  const join = new Presence(client, "room").join("ann", {}, { countOnly: true });
-  await hub.answer();
-  (await hub.call()).refuse("closed");
-  assert.deepEqual(await hub.answer(), ["Leave", "room"]);
-  await assert.rejects(join, /closed/);
   await client.stop();
 });
 
@@ -595,7 +550,7 @@ test("who is a stranger after a reconnect signs in anew on the next connection",
   const told = new Promise(resolve => presence.onError(resolve));
   hub.break();
   client.connectNow();
-  (await hub.call()).refuse("'key' is null: give one, or sign in");
+  (await hub.call()).refuse("'key' is null: give one, or sign in", "Unauthenticated");
   assert.match((await told).message, /sign in/);
   client.connectNow();
 

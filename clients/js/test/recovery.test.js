@@ -59,16 +59,16 @@ for (const [topicsMax, changes] of [[2, []], [1, ["ann", "ann"]]]) {
   });
 }
 
-for (const isLegacy of [false, true]) {
-  test(`a forbidden room is joined when the next token allows it, ${isLegacy ? "with" : "without"} a reconnect`, async t => {
-    const { server, done, join } = setUp(t, { isLegacy });
+for (const isBasicHub of [false, true]) {
+  test(`a forbidden room is joined when the next token allows it, ${isBasicHub ? "with" : "without"} a reconnect`, async t => {
+    const { server, done, join } = setUp(t, { isBasicHub });
     const ann = await join("ann", () => server.issueToken("ann", 3600, ["vip"]));
     await done(assert.rejects(new Presence(ann.client, "vip").join(), { code: "Forbidden" }));
     ann.getToken = () => server.issueToken("ann");
     const store = new PresenceStore(() => ann.client);
     store.open();
     await done(store.addTopic({ topic: "vip", mode: "join" }));
-    assert.deepEqual([store.snapshotOf("vip", "join").status, ann.network.sockets.length], ["active", isLegacy ? 2 : 1]);
+    assert.deepEqual([store.snapshotOf("vip", "join").status, ann.network.sockets.length], ["active", isBasicHub ? 2 : 1]);
   });
 }
 
@@ -121,7 +121,7 @@ for (const [moment, prepare] of Object.entries({
   "during a connection attempt": ({ network }) => network.drop(),
 })) {
   test(`renewToken ${moment} resolves when a message can be sent`, async t => {
-    const { server, wait, join } = setUp(t, { isLegacy: true });
+    const { server, wait, join } = setUp(t, { isBasicHub: true });
     const [ann, bob] = [await join("ann"), await join("bob")];
     ann.network.latency = 200;
     ann.getToken = () => server.issueToken("ann");
@@ -133,7 +133,7 @@ for (const [moment, prepare] of Object.entries({
 }
 
 test("renewToken resolves if the new connection fails or the client stops, and the status has the cause", async t => {
-  const { wait, done, join } = setUp(t, { isLegacy: true });
+  const { wait, done, join } = setUp(t, { isBasicHub: true });
   const ann = await join("ann");
   ann.network.rejectedSockets = Infinity;
   await Promise.all([ann.client.renewToken(), wait(2000)]);
@@ -202,9 +202,9 @@ test("a second Presence shares a joined topic without a call, and leaves it with
   const ann = await join("ann");
   ann.network.calls = [];
   const counter = new Presence(ann.client, "room");
-  await done(counter.watch({ countOnly: true }));
+  await done(counter.watch());
   await join("bob");
-  assert.deepEqual([counter.count, counter.list(), ann.room.count], [2, [], 2]);
+  assert.deepEqual([counter.count, ann.room.count], [2, 2]);
   await done(counter.leave());
   assert.deepEqual([ann.room.status, ann.network.calls], ["active", []]);
 });
@@ -219,15 +219,13 @@ test("after stop and start, a room has the status ended and the friends list res
   assert.deepEqual([statuses, ann.room.count, [...ann.client.friends.online]], [["ended"], 0, ["bob"]]);
 });
 
-for (const countOnly of [false, true]) {
-  test(`watch resolves with the first ${countOnly ? "count" : "list"} applied, and a callback set then still receives it`, async t => {
-    const { done, join } = setUp(t);
-    const [ann] = [await join("ann"), await join("bob")];
-    await done(ann.room.leave());
-    const [count, syncs] = await done(ann.room.watch({ countOnly }).then(() => [ann.room.count, record(ann.room, "sync")]));
-    assert.deepEqual([count, syncs.length], [1, 1]);
-  });
-}
+test("watch resolves with the first list applied, and a callback set then still receives it", async t => {
+  const { done, join } = setUp(t);
+  const [ann] = [await join("ann"), await join("bob")];
+  await done(ann.room.leave());
+  const [count, syncs] = await done(ann.room.watch().then(() => [ann.room.count, record(ann.room, "sync")]));
+  assert.deepEqual([count, syncs.length], [1, 1]);
+});
 
 test("listeners are independent of each other and of the setter, even if they throw or hang", async t => {
   const { join } = setUp(t);
@@ -277,43 +275,30 @@ test("a call that fails with Replaced stops the client even if the closing notic
   assert.deepEqual([ann.client.status, ann.client.error?.code, ann.network.sockets.length], ["stopped", "Replaced", 1]);
 });
 
-for (const [name, enter] of [["count-only join", room => room.join(null, {}, { countOnly: true })], ["track", room => room.track()]]) {
-  test(`adding and removing a list next to a ${name} shows other users no leave`, async t => {
-    const { done, join } = setUp(t);
-    const [ann, bob] = [await join("ann"), await join("bob")];
-    const [member, list, observer] = [ann, ann, bob].map(({ client }) => new Presence(client, "large"));
-    await done(Promise.all([enter(member), observer.watch()]));
-    const counts = new Set([observer.count]);
-    observer.onSync(() => counts.add(observer.count));
-
-    await done(list.watch());
-    assert.deepEqual([Object.keys(list.state), Object.keys(member.state)], [["ann"], []]);
-    await done(list.leave());
-
-    assert.deepEqual([[...counts], member.status], [[1], "active"]);
-  });
-}
-
-test("track succeeds while the count that another room wants is rejected", async t => {
+test("adding and removing a list next to a track shows other users no leave", async t => {
   const { done, join } = setUp(t);
-  const { client, network } = await join("ann");
-  const [member, counter] = [new Presence(client, "large"), new Presence(client, "large")];
-  network.faults.push({ method: "WatchCount", code: "Forbidden" });
-  await done(Promise.all([member.track(), assert.rejects(counter.watch({ countOnly: true }), { code: "Forbidden" })]));
-  assert.equal(member.status, "active");
+  const [ann, bob] = [await join("ann"), await join("bob")];
+  const [member, list, observer] = [ann, ann, bob].map(({ client }) => new Presence(client, "large"));
+  await done(Promise.all([member.track(), observer.watch()]));
+  const counts = new Set([observer.count]);
+  observer.onSync(() => counts.add(observer.count));
+
+  await done(list.watch());
+  assert.deepEqual([Object.keys(list.state), Object.keys(member.state)], [["ann"], []]);
+  await done(list.leave());
+
+  assert.deepEqual([[...counts], member.status], [[1], "active"]);
 });
 
-test("the last-seen time of a hidden offline friend is removed at the next token renewal", async t => {
-  const { server, wait, done, join } = setUp(t);
-  const { client } = await join("ann", () => server.issueToken("ann", 30));
-  const store = new PresenceStore(() => client);
-  store.open();
-  await done(store.addKeys(["bob"], { withLastSeen: true }));
-  assert.ok(store.lastSeen.get("bob"));
+test("track succeeds while the list that another room wants is rejected", async t => {
+  const { done, join } = setUp(t);
+  const { client, network } = await join("ann");
+  const [member, list] = [new Presence(client, "large"), new Presence(client, "large")];
 
-  server.connections.forEach(connection => (connection.SecondsSinceSeen = () => ({ bob: null })));
-  await wait(11_000);
-  assert.equal(store.lastSeen.get("bob"), undefined);
+  // A member gets the list with Join, because Watch would end its presence.
+  network.faults.push({ method: "Join", code: "Forbidden" });
+  await done(Promise.all([member.track(), assert.rejects(list.watch(), { code: "Forbidden" })]));
+  assert.equal(member.status, "active");
 });
 
 test("the last-seen time of an offline friend is removed as soon as the server hides them", async t => {

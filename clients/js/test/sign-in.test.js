@@ -66,8 +66,8 @@ for (const enter of [room, friends]) {
 
   test(`${enter.name}: the connection stays where no token can help`, async t => {
     const { hub, signsIn } = await cameBack(t, enter);
-    for (const reason of ["topics: 3 is not allowed, at most 2 is (option: TopicsMax)", "banned until noon", "shard 3 of this node stays down, and with it this topic", undefined]) {
-      assert.equal(await signsIn(0, reason), false, reason);
+    for (const [reason, code] of [["Too many.", "LimitExceeded"], ["Until noon.", "Banned"], ["Down.", "Unavailable"], []]) {
+      assert.equal(await signsIn(0, reason, code), false, reason);
     }
 
     assert.equal(hub.starts, 2);
@@ -77,7 +77,7 @@ for (const enter of [room, friends]) {
 test("whom the server calls a stranger signs in each minute until there is a token", async t => {
   const { signsIn } = await cameBack(t, room);
   for (const second of [0, 2, 18, 78, 138, 198]) {
-    assert.ok(await signsIn(second, "'key' is null: give one, or sign in"), `at ${second} s`);
+    assert.ok(await signsIn(second, "Sign in.", "Unauthenticated"), `at ${second} s`);
   }
 });
 

@@ -129,14 +129,14 @@ test("an invalid key is reported and does not affect the other keys", async t =>
   assert.throws(() => client.watchKeys("room", "a"), /Expected an array/);
 });
 
-test("a view on a 0.3 server names the required version, and works after an upgrade", async t => {
-  const { server, client, network, wait } = await roomOf(t, ["a"], { isLegacy: true });
+test("a view on a basic hub names the missing method, and works after a reconnect to a hub with views", async t => {
+  const { server, client, network, wait } = await roomOf(t, ["a"], { isBasicHub: true });
   const view = client.watchCounts(["room"]);
   await wait(60_000);
   assert.deepEqual([view.status, queriesOf(network).length], ["failed", 1]);
-  assert.match(view.error.message, /0\.4 or later/);
+  assert.match(view.error.message, /no WatchPresenceView method/);
 
-  server.isLegacy = false;
+  server.isBasicHub = false;
   network.drop();
   await wait(1000);
   assert.deepEqual([view.status, view.counts.get("room")], ["active", { keys: 1, metas: 1 }]);

@@ -7,7 +7,7 @@ export function describeUnknown(others: object, expected: string): string | unde
   return name === undefined ? undefined : `Unknown option ${JSON.stringify(name)}. Expected ${expected}.`;
 }
 
-/** Logs instead of throwing, because applications written for earlier releases may pass an object with further properties. */
+/** Logs instead of throwing, because an application may pass an object that has further properties, such as its props. */
 export function logUnknown(log: Log, others: object, expected: string): void {
   const problem = describeUnknown(others, expected);
   if (problem) {

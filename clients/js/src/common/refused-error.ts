@@ -35,23 +35,11 @@ export interface Notice {
 // The server puts the code in the type name, for example BannedHubException.
 const HUB_EXCEPTION = /(\w*)HubException: (.*)$/s;
 
-/** The server's text for a join that has neither a key nor a signed-in user. @internal */
-export const MISSING_KEY = /'key' is null: give one, or sign in/;
-
-// Servers before 0.3, and an application's own HubException, send no code.
-const CODES_BY_TEXT: [RegExp, PresenceErrorCode][] = [
-  [/^banned /, "Banned"],
-  [MISSING_KEY, "Unauthenticated"],
-  [/has not joined/, "NotJoined"],
-  [/ of this node stays down/, "Unavailable"],
-  [/\(option: /, "LimitExceeded"],
-];
-
 /** The server rejected a call, or ended a subscription or the connection. `message` is for people; use `code` in your program. */
 export class RefusedError extends Error {
   override readonly name = "RefusedError";
 
-  /** The stable error code. It can be undefined if the server is older than 0.3, or your own hub method threw the error. */
+  /** The stable error code. It can be undefined if your own hub method or filter threw the error. */
   readonly code: PresenceErrorCode | undefined;
 
   constructor(message?: string, options?: ErrorOptions & { code?: PresenceErrorCode | undefined }) {
@@ -62,15 +50,6 @@ export class RefusedError extends Error {
   /** Whether the error came from the server, which always names the method in quotes. @internal */
   static isAnswer(error: unknown, method: string): boolean {
     return error instanceof Error && error.message.includes(`'${method}'`);
-  }
-
-  /** Whether a server of 0.1 reports that it is stopping or has lost a shard. Later servers close the connection instead. @internal */
-  static isOfNode(error: unknown): boolean {
-    return (
-      error instanceof Error &&
-      !HUB_EXCEPTION.exec(error.message)?.[1] &&
-      /the presence tracker has stopped|it is down after repeated crashes/.test(error.message)
-    );
   }
 
   /** Whether the hub lacks the method that was called. SignalR sends no code for that. @internal */
@@ -104,7 +83,7 @@ export class RefusedError extends Error {
       sent ||
       (text.startsWith("Failed to invoke") ? "InvalidRequest"
       : sent === undefined ? "InternalError"
-      : CODES_BY_TEXT.find(([pattern]) => pattern.test(message))?.[1]);
+      : undefined);
     return new RefusedError(message, { cause: error, code });
   }
 }

@@ -213,11 +213,6 @@ export class Connection {
       onPrevious: (name, handler) => hub.on(name, (...args) => void (hub === this.#otherHub && handler(...args))),
     };
     events.on("presence_closing", (notice: Notice) => {
-      // A server before 0.5 takes the second connection of a move for another login.
-      if (notice.code === "Replaced" && this.isAskedToMove && this.#otherHub && isOpen(this.#otherHub)) {
-        return;
-      }
-
       this.#closing = { notice, isForToken: notice.code === "TokenExpired" };
       if (notice.code === "Replaced" && this.isStarted && !this.#stopping) {
         this.drop(RefusedError.fromNotice(notice));
@@ -303,13 +298,13 @@ export class Connection {
     this.#closing = {};
     const session = (this.session = new Session(hub, this.#buildHub === undefined, this.phase, cause => this.drop(cause)));
 
-    // A server before 0.5 assigns a new place on a join without reporting it. Forget the old one, or the client would replace itself.
+    // A server that does not limit logins reports no place. Forget the old one, or the client could later replace itself.
     session.onJoined = () => (this.#identity.place = hub === this.#loginHub ? this.#identity.place : undefined);
 
     // Without this, the server closes the connection instead of sending a notice, from which the client recovers too.
     session.invoke("EnablePresenceNotices").then(() => (session.isStandardHub = true), () => {});
 
-    // Without this, as on servers before 0.5, a slow topic delays the others.
+    // Without this, a slow topic delays the others.
     session.invoke("EnableConcurrentPresenceCalls").catch(() => {});
     this.#observer.sessionStarted(session);
     return session;

@@ -10,7 +10,7 @@ import type { RefusedError } from "../common/refused-error.js";
  */
 export type ErrorPolicy = "temporary" | "denied" | "unauthorized" | "unauthenticated" | "final";
 
-// An authorizer's rejection has no code before 0.3. Every other code is `denied`.
+// A rejection by the application's own hub method or filter has no code. Every other code is `denied`.
 const CODES: [ErrorPolicy, (string | undefined)[]][] = [
   ["temporary", ["RateLimited", "SlowConsumer", "Overloaded", "Unavailable", "Timeout", "InternalError"]],
   ["unauthorized", ["Forbidden", undefined]],

@@ -25,7 +25,7 @@ export class Session {
   /** Aborted when the connection ends. */
   readonly ended: AbortSignal;
 
-  /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
+  /** Whether the hub has accepted `EnablePresenceNotices`. Hubs that only offer some of our methods do not. */
   isStandardHub = false;
   /** Whether any call has succeeded. If none has, a connection that ends early may have been rejected by the server. */
   hasAcceptedCall = false;
@@ -83,7 +83,7 @@ export class Session {
     } catch (error) {
       if (!this.ended.aborted) {
         const refusal = RefusedError.from(error);
-        if (isOpen(this.hub) && RefusedError.isAnswer(error, method) && !RefusedError.isOfNode(error) && refusal.code !== "Superseded") {
+        if (isOpen(this.hub) && RefusedError.isAnswer(error, method) && refusal.code !== "Superseded") {
           if (refusal.code === "Replaced") {
             this.#drop(refusal);
           }
@@ -91,8 +91,8 @@ export class Session {
           throw refusal;
         }
 
-        // Not a refusal of this call, so reconnect. In the order above: the socket is closing, the error is not the server's reply, the
-        // node is stopping or has lost a shard, or it knows a later connection of this client.
+        // Not a refusal of this call, so reconnect. In the order above: the socket is closing, the error is not the server's reply, or
+        // the server knows a later connection of this client.
         this.#drop(asError(error));
       }
 

@@ -24,7 +24,7 @@ export type Anchor = [
   character: number, x: number, y: number,
 ];
 
-/** The members that `anchored` adds to a cursor's payload. Pages of 0.11 send no `row`, and accept only an `anchor` of this length. */
+/** The members that `anchored` adds to a cursor's payload. */
 export interface Anchors {
   anchor: Anchor;
   row?: RowAnchor | undefined;

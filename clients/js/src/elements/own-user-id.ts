@@ -23,7 +23,7 @@ export class OwnUserId implements Subscription {
     reconciler.run(() => reconciler.subscriptions.add(this));
   }
 
-  /** If a hub filter or a server before 0.10 has rejected the call, finds the user by the ref of their own presence. */
+  /** If the application's hub or its filter has rejected the call, finds the user by the ref of their own presence. */
   recognize(topic: Topic, users: readonly PresenceUser[]): void {
     const join = topic.requests.find(request => request.isPresent && topic.serves(request));
     if (this.value !== null || !join) {

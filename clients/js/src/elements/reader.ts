@@ -1,4 +1,4 @@
-import { MISSING_KEY, RefusedError } from "../common/refused-error.js";
+import { RefusedError } from "../common/refused-error.js";
 import type { PageRange, PresenceUser } from "../common/types.js";
 import { PREVIEW_MAX } from "../common/view-limits.js";
 import { policyOf } from "../connections/error-policy.js";
@@ -13,6 +13,8 @@ const NEXT_USERS = 20;
 const NEXT_PAGES_MAX = 10;
 
 const NO_USER = 'Cannot join without a user. Sign in, or set the user attribute, as in user="ann". On <presence-status>, set viewer.';
+
+const MISSING_KEY = /'key' is null/;
 
 /** The server names the argument of its hub method, which the author of a page does not know. */
 const explain = (error: RefusedError | undefined): RefusedError | undefined =>

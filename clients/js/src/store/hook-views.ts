@@ -75,9 +75,7 @@ export function openView(client: PresenceClient, request: ViewRequest): View {
 export function updateView(view: View, requests: readonly ViewRequest[]): void {
   const request = requests[0]!;
   const names = requests.flatMap(each => (each.kind === "page" ? [] : each.names));
-
-  // A page can pass the elements a client of 0.10 or earlier, which lacks this method.
-  view.setOptional?.(requests.every(each => each.isOptional));
+  view.setOptional(requests.every(each => each.isOptional));
   if (request.kind === "page") {
     (view as PageView).setRange(request.range);
   } else if (request.kind === "keys") {

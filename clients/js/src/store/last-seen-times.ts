@@ -56,11 +56,6 @@ export class LastSeenTimes implements Subscription {
     this.#entries.forEach(({ time }, key) => this.#invalidate(key, time));
   }
 
-  /** Servers before 0.5 send no event when they hide or reveal an offline key. */
-  accessMayHaveChanged(): void {
-    this.reset();
-  }
-
   nextStep(): Step | undefined {
     const keys = this.#missingKeys;
     const isDue = keys.length > 0 && this.#retry.isDue && this.#friends.subscription.hasState;

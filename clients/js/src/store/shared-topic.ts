@@ -27,10 +27,8 @@ export interface TopicSnapshot<TMeta extends object = AnyMeta> extends PresenceS
 // Whether a hook joins the topic, and what it receives (`feed`). Until a mode is subscribed, it shows the snapshot of mode `sameDataAs`.
 export const MODES = {
   join: { isPresent: true, feed: "list", sameDataAs: "watch" },
-  joinCount: { isPresent: true, feed: "count", sameDataAs: "watchCount" },
   track: { isPresent: true, feed: undefined, sameDataAs: "track" },
   watch: { isPresent: false, feed: "list", sameDataAs: "join" },
-  watchCount: { isPresent: false, feed: "count", sameDataAs: "joinCount" },
   listen: { isPresent: false, feed: undefined, sameDataAs: "listen" },
 } as const;
 
@@ -113,11 +111,8 @@ export class SharedTopic {
   }
 
   #synced(): void {
-    if (this.#request.feed === "list") {
-      const { entries } = this.#topic.data;
-      this.#users = Object.keys(entries).sort().map(key => ({ ...entries[key]!, key }));
-    }
-
+    const { entries } = this.#topic.data;
+    this.#users = Object.keys(entries).sort().map(key => ({ ...entries[key]!, key }));
     this.#publish();
   }
 

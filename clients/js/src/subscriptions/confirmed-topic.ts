@@ -10,21 +10,21 @@ export interface Membership {
   metaJson: string;
 }
 
-/** What the server sends about a topic's users: their `list`, their `count`, or `none` after a join with `TrackPresence`. */
+/** What the server sends about a topic's users: their `list`, or `none` after a join with `TrackPresence`. */
 export type ServerFeed = Feed | "none";
 
 /**
  * What the server has confirmed for one topic on one connection: a feed (undefined until a join or watch), a presence (`membership`) and a
  * message listener. Each method calls the SignalR hub, and records the effect on success. The hub's methods couple the feed and presence:
- * `Watch` selects the list and ends the presence. `WatchCount` selects the count and keeps the presence. `Join` adds the presence, and
- * selects the list unless the count is selected. `TrackPresence` adds or keeps the presence, and selects "none".
+ * `Watch` selects the list and ends the presence. `Join` adds the presence, and selects the list.
+ * `TrackPresence` adds or keeps the presence, and selects "none".
  */
 export class ConfirmedTopic {
   feed: ServerFeed | undefined;
   membership: Membership | undefined;
   isListening = false; // Whether the server also sends the topic's messages.
 
-  /** False once the hub has turned out not to offer `TrackPresence`, as before 0.4. */
+  /** False once the hub has turned out not to offer `TrackPresence`. */
   canTrack = true;
 
   /** The server may have dropped some of this state, so the caller must leave the topic and set everything up again. */
@@ -42,28 +42,16 @@ export class ConfirmedTopic {
 
   /** Lists this client in the topic, and returns the ref (version id) of its presence. */
   async join(session: Session, membership: Membership, feed: ServerFeed): Promise<string> {
-    if (feed === "none") {
-      return this.#track(session, membership, () => this.join(session, membership, this.feed === "count" ? "count" : "list"));
-    }
-
-    if (feed !== (this.feed ?? "list")) {
-      await this.watch(session, feed);
-    }
-
-    return this.#enter(session, membership, feed);
+    const enter = () => this.#enter(session, membership, "list");
+    return feed === "none" ? this.#track(session, membership, enter) : enter();
   }
 
-  /** Changes what the server sends. A member stays listed, unless it goes from the count to the list on a hub without `TrackPresence`. */
+  /** Changes what the server sends. A member stays listed. */
   async setFeed(session: Session, feed: ServerFeed): Promise<void> {
-    // A member gets from the count to the list only through "none": `TrackPresence` drops the count, and `Join` then selects the list.
-    if (this.membership && feed !== "count" && this.feed !== "none") {
+    if (feed === "list") {
+      await (this.membership ? this.#enter(session, this.membership, feed) : this.watch(session));
+    } else if (this.membership) {
       await this.#track(session, this.membership, async () => {});
-    }
-
-    if (this.membership && feed === "list" && this.feed === "none") {
-      await this.#enter(session, this.membership, feed);
-    } else if (feed !== "none") {
-      await this.watch(session, feed);
     }
   }
 
@@ -81,10 +69,10 @@ export class ConfirmedTopic {
     }
   }
 
-  async watch(session: Session, feed: Feed): Promise<void> {
-    await this.#select(session, feed, feed === "list" ? "Watch" : "WatchCount");
-    this.feed = feed;
-    this.membership = feed === "list" ? undefined : this.membership;
+  async watch(session: Session): Promise<void> {
+    await this.#select(session, "list", "Watch");
+    this.feed = "list";
+    this.membership = undefined;
   }
 
   async setListening(session: Session, isListening: boolean): Promise<void> {

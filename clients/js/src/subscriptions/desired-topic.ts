@@ -2,7 +2,7 @@ import type { RefusedError } from "../common/refused-error.js";
 import type { Membership } from "./confirmed-topic.js";
 import type { TopicRequest } from "./topic-request.js";
 
-/** Merges the application's requests for one topic: to join (`isPresent`), to watch a feed (the list or count), and to get messages. */
+/** Merges the application's requests for one topic: to join (`isPresent`), to watch the list, and to get messages. */
 export class DesiredTopic {
   // Least recently changed first.
   #requests: readonly TopicRequest[] = [];

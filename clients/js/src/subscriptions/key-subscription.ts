@@ -25,7 +25,7 @@ class Confirmed {
   rejected = new Map<string, RefusedError>();
 
   /** Whether the hub lacks `WatchPresenceKeys`, or rejects it because the application overrides `SubscribeKeys`. */
-  isLegacy = false;
+  usesSubscribeKeys = false;
 }
 
 /**
@@ -144,11 +144,11 @@ export class KeySubscription implements Subscription {
 
   async #send(session: Session): Promise<void> {
     const [confirmed, keys, version] = [this.#confirmed, this.#keys, this.#version];
-    if (!confirmed.isLegacy) {
+    if (!confirmed.usesSubscribeKeys) {
       await this.#sendInParts(session, confirmed, keys);
     }
 
-    if (confirmed.isLegacy) { // Not an else: `#sendInParts` may have just found that out.
+    if (confirmed.usesSubscribeKeys) { // Not an else: `#sendInParts` may have just found that out.
       await this.#sendWhole(session, confirmed, keys);
     }
 
@@ -168,7 +168,7 @@ export class KeySubscription implements Subscription {
       }
     } catch (error) {
       RefusedError.rethrowUnless(error, ({ code }) => code === "InvalidRequest");
-      confirmed.isLegacy = true;
+      confirmed.usesSubscribeKeys = true;
     }
 
     // The server sends no event if it accepts every key.
@@ -209,7 +209,7 @@ export class KeySubscription implements Subscription {
 
   /** Sends the list again after a backoff while any key is rejected, because the authorizer may allow it later. */
   #handleRejectedKeys(): void {
-    const { keys, rejected, isLegacy } = this.#confirmed;
+    const { keys, rejected, usesSubscribeKeys } = this.#confirmed;
     const errors = [...rejected.values()];
     const error = errors.find(candidate => policyOf(candidate) !== "final") ?? errors[0];
     if (!error) {
@@ -228,7 +228,7 @@ export class KeySubscription implements Subscription {
       this.#retry.rejected(error);
     }
 
-    if (!isLegacy) { // Otherwise `#sendWhole` has already reported each rejection.
+    if (!usesSubscribeKeys) { // Otherwise `#sendWhole` has already reported each rejection.
       this.publish();
       new Map(errors.map(each => [each.message, each])).forEach(distinct => this.#observer.failed(distinct));
     }

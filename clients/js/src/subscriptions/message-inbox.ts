@@ -1,5 +1,4 @@
 import type { TopicMessage } from "../common/types.js";
-import { RecentContents } from "./recent-contents.js";
 
 const HELD_MAX = 2000;
 
@@ -19,23 +18,16 @@ export interface InboxObserver {
  */
 export class MessageInbox {
   readonly #observer: InboxObserver;
-  readonly #contents = new RecentContents();
   #recentIds = new Set<string>();
   #olderIds = new Set<string>();
-  #overlap: { held: [string, TopicMessage][]; gaps: Set<string>; since: number } | undefined;
+  #overlap: { held: [string, TopicMessage][]; gaps: Set<string> } | undefined;
 
   constructor(observer: InboxObserver) {
     this.#observer = observer;
   }
 
-  beginConnection(): void {
-    if (!this.#overlap) {
-      this.#contents.expectRepeats(performance.now());
-    }
-  }
-
   beginOverlap(): void {
-    this.#overlap = { held: [], gaps: new Set(), since: performance.now() };
+    this.#overlap = { held: [], gaps: new Set() };
   }
 
   receive(topic: string, message: TopicMessage): void {
@@ -48,7 +40,7 @@ export class MessageInbox {
 
   receiveFromPrevious(topic: string, message: TopicMessage): void {
     if (this.#overlap) {
-      this.#deliverOnce(topic, message, this.#overlap.gaps);
+      this.#deliverOnce(topic, message);
     }
   }
 
@@ -59,19 +51,15 @@ export class MessageInbox {
   /** @param isFlushed Whether the previous connection has delivered everything that was sent before the new one listened. */
   endOverlap({ isFlushed }: { isFlushed: boolean }): void {
     if (this.#overlap) {
-      const { held, gaps, since } = this.#overlap;
+      const { held, gaps } = this.#overlap;
       this.#overlap = undefined;
-      this.#contents.expectRepeats(since);
-      held.forEach(([topic, message]) => this.#deliverOnce(topic, message, gaps));
+      held.forEach(([topic, message]) => this.#deliverOnce(topic, message));
       (isFlushed ? [...gaps] : [undefined]).forEach(topic => this.#observer.missed(topic));
     }
   }
 
-  /**
-   * Drops duplicates, which also occur after an ordinary reconnect: by ID, or by content because nodes before 0.5 send no IDs.
-   * @param gaps Collects the topics that may have lost a message, to report them when the overlap ends.
-   */
-  #deliverOnce(topic: string, message: TopicMessage, gaps?: Set<string>): void {
+  /** Drops duplicates, which also occur after an ordinary reconnect. */
+  #deliverOnce(topic: string, message: TopicMessage): void {
     const { id } = message;
     if (id !== undefined) {
       if (this.#recentIds.has(id) || this.#olderIds.has(id)) {
@@ -83,13 +71,6 @@ export class MessageInbox {
       }
     }
 
-    // A message with the same content as an earlier one may still be a new one, so skipping it counts as a gap.
-    if (this.#contents.tryAdd(topic, message)) {
-      this.#observer.deliver(topic, message);
-    } else if (gaps) {
-      gaps.add(topic);
-    } else {
-      this.#observer.missed(topic);
-    }
+    this.#observer.deliver(topic, message);
   }
 }

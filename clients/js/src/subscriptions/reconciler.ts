@@ -31,9 +31,6 @@ export interface Subscription {
   /** Forgets the confirmed state, because the connection has ended. */
   reset(): void;
 
-  /** The client has a new token or connection. */
-  accessMayHaveChanged?(): void;
-
   /** Reports the current state to the application, and settles the promises that were waiting for it. */
   publish(): void;
 }
@@ -154,10 +151,7 @@ export class Reconciler implements RetryContext {
   }
 
   retryAll(): void {
-    this.run(() => {
-      this.subscriptions.forEach(subscription => subscription.accessMayHaveChanged?.());
-      this.#retries.forEach(retry => retry.restart());
-    });
+    this.run(() => this.#retries.forEach(retry => retry.restart()));
   }
 
   /** Starts the due steps of one kind, whatever else is pending. */

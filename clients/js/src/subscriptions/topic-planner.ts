@@ -112,11 +112,9 @@ export class TopicPlanner {
     }
   }
 
-  /** The list also serves requests for the count. A hub that cannot join without a feed (`canTrack` is false) always sends one. */
+  /** A hub that cannot join without the list (`canTrack` is false) always sends it. */
   get #desiredFeed(): ServerFeed {
-    const { canTrack, feed } = this.confirmed;
-    const needed = (["list", "count"] as const).find(candidate => this.#desired.requests.some(request => request.feed === candidate));
-    return needed ?? (canTrack ? "none" : (feed ?? "list"));
+    return this.confirmed.canTrack && this.#desired.requests.every(request => !request.feed) ? "none" : "list";
   }
 
   /** A request whose join was rejected must not listen either. */
@@ -130,7 +128,7 @@ export class TopicPlanner {
   }
 
   #hasFeedFor({ feed }: TopicRequest): boolean {
-    return feed === undefined || this.confirmed.feed === "list" || this.confirmed.feed === feed;
+    return feed === undefined || this.confirmed.feed === feed;
   }
 
   /** A step whose outcome goes to the callers of the requests. */
@@ -210,7 +208,7 @@ export class TopicPlanner {
 
     // Watch ends the presence without interrupting the list and messages of other requests, if the user may list the topic.
     const keepsList = !confirmed.isUncertain && this.#desired.watchers.some(request => request.feed === "list");
-    if (!(keepsList && (await confirmed.watch(session, "list").then(() => true, () => false)))) {
+    if (!(keepsList && (await confirmed.watch(session).then(() => true, () => false)))) {
       await confirmed.leave(session);
       this.#observer.left();
     }

@@ -10,7 +10,7 @@ const FIRST_DATA_TIMEOUT_MS = 5000;
 
 /**
  * Shows a topic's state to its requests, and settles their callers: the application's pending promises, which are accepted when the hub
- * call succeeds, but normally resolve only when the first list or count has arrived.
+ * call succeeds, but normally resolve only when the first list has arrived.
  */
 export class TopicPublisher {
   readonly #reconciler: Reconciler;
@@ -31,7 +31,7 @@ export class TopicPublisher {
     this.#limitWaitForData();
   }
 
-  // Updates the request's data, callers and status. Callers stop waiting for the first list on an error, or if the hub is old or custom
+  // Updates the request's data, callers and status. Callers stop waiting for the first list on an error, or if the hub is custom
   // (not `isStandardHub`) and may send none. While a move restores subscriptions, `keepActive` hides the interruption from the status.
   #publishTo(request: TopicRequest): void {
     if (this.#planner.serves(request) && !request.isPresent) {

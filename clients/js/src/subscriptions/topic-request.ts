@@ -4,12 +4,12 @@ import { policyOf } from "../connections/error-policy.js";
 import { ListTooLargeError } from "./list-too-large-error.js";
 import type { Change } from "./topic-state.js";
 
-/** What the server sends about the users of a topic: all of them, or only their number. */
-export type Feed = "list" | "count";
+/** What the server sends about the users of a topic. */
+export type Feed = "list";
 
 /** The `Presence`, or the group of React hooks, that has made a request. */
 export interface RequestObserver {
-  /** The server has sent the list, a diff or the count. A count has no changes. */
+  /** The server has sent the list or a diff. */
   synced(changes: Change<any>[]): void;
   statusChanged(): void;
   message(message: TopicMessage): void;
@@ -46,7 +46,7 @@ export class TopicRequest {
   /** Whether the client is to be listed in the topic. */
   readonly isPresent: boolean;
 
-  /** Undefined for a request that needs neither the list nor the count. */
+  /** Undefined for a request that does not need the list. */
   readonly feed: Feed | undefined;
 
   /** True for React hooks. They have no promise that could be rejected, so their request is retried, and never reverts its meta. */
@@ -61,7 +61,7 @@ export class TopicRequest {
   status: SubscriptionStatus = "pending";
   error: RefusedError | undefined;
 
-  /** Whether the observer has received a list or a count. */
+  /** Whether the observer has received a list. */
   hasData = false;
 
   /** Whether the server has confirmed that it sends the topic's messages. */

@@ -72,7 +72,6 @@ export class Topics {
         }
       });
     on<Entries>("presence_state", (topic, state) => topic.takeState(state));
-    on<{ keys: number }>("presence_count", (topic, { keys }) => this.#reconciler.run(() => topic.data.takeCount(keys)));
     on<Diff>("presence_diff", (topic, diff) => topic.data.takeDiff(diff));
     on("presence_update_rejected", topic => topic.resendMeta());
     on<Notice>("presence_ended", (topic, notice) =>

@@ -247,7 +247,7 @@ const isWithinFixedLimits = ({ limit = 0, preview = 0 }: ViewQuery): boolean => 
 const growthOf = (part: Part): number => namesIn(part.desired).length - namesIn(part.server?.accepted).length;
 
 const viewsUnsupported = (cause: unknown): RefusedError =>
-  new RefusedError("The hub has no WatchPresenceView method. Views need PresenceTracker 0.4 or later.", { cause, code: "InvalidRequest" });
+  new RefusedError("The hub has no WatchPresenceView method. Views need the methods of PresenceHub.", { cause, code: "InvalidRequest" });
 
 const firstFrameTimeout = (): RefusedError =>
   new RefusedError(`The server did not send the view within ${FIRST_FRAME_TIMEOUT_MS / 1000} seconds.`, { code: "Timeout" });

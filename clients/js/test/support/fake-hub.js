@@ -1,4 +1,4 @@
-/** A hub without the methods added since 0.2. The test gives its replies, one call at a time. */
+/** An application's hub with only the basic methods. The test gives its replies, one call at a time. */
 export class FakeHub {
   state = "Disconnected";
   calls = [];

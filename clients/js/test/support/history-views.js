@@ -50,17 +50,17 @@ export class HistoryViews {
   }
 
   /** Compares each view with its query, evaluated on the lists that `entriesOf` returns. */
-  assertEqualTo(entriesOf, { isLegacy }) {
+  assertEqualTo(entriesOf, { isBasicHub }) {
     for (const { kind, query, read } of this.#open.values()) {
       const { status, error, isLoading, users, counts, offset, total } = read();
       const expectedStatus =
         (query.keys ?? query.topics)?.length === 0 ? ["idle", undefined]
-        : isLegacy ? ["failed", "InvalidRequest"]
+        : isBasicHub ? ["failed", "InvalidRequest"]
         : query.topic && !entriesOf(query.topic) ? ["retrying", "Forbidden"]
         : ["active", undefined];
       assert.deepEqual([status, error?.code, isLoading], [...expectedStatus, false], `the ${kind} view is ${status} (${error?.code})`);
 
-      const expected = evaluateQuery(query, isLegacy ? () => undefined : entriesOf);
+      const expected = evaluateQuery(query, isBasicHub ? () => undefined : entriesOf);
       const items = describeItems(kind === "page" ? users.map(user => [user.key, user]) : [...(users ?? counts)]);
       const expectedItems = describeItems(expected.items);
       assert.deepEqual(items, expectedItems, `the ${kind} view shows [${items}] instead of [${expectedItems}]`);

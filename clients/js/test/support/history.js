@@ -17,12 +17,12 @@ export function histories({ isRealTime }) {
   const command = (weight, name, ...args) => ({ weight, arbitrary: fc.tuple(fc.constant(name), ...args) });
   const any = fc.oneof(
     command(14, "wait", isRealTime ? oneOf(0, 2, 20, 100) : oneOf(0, 1, 5, 50, 600, 5000, 20_000)),
-    command(5, "enter", index, flag, oneOf("list", "count", "none")),
+    command(5, "enter", index, flag, oneOf("list", "list", "none")),
     command(3, "update", index),
     command(3, "leave", index, flag),
     command(2, "toggleListener", index, flag),
     command(1, "send", index),
-    command(5, "render", fc.nat(2), index, oneOf("join", "join", "joinCount", "track", "watch", "watchCount", "listen")),
+    command(5, "render", fc.nat(2), index, oneOf("join", "join", "join", "track", "watch", "watch", "listen")),
     command(2, "unmount", fc.nat(2)),
     command(8, "showView", fc.nat(3), oneOf("page", "page", "keys", "counts"), oneOf(0, 0, 1), fc.nat(7)),
     command(1, "closeView", fc.nat(3)),
@@ -125,12 +125,11 @@ export class History {
     if (!room.desired) {
       const n = this.#nextMeta++;
       const isTrackOnly = isPresent && feed === "none";
-      const countOnly = feed === "count";
-      const desired = (room.desired = { feed: isTrackOnly ? undefined : countOnly ? "count" : "list", metas: [n] });
+      const desired = (room.desired = { feed: isTrackOnly ? undefined : "list", metas: [n] });
       const call =
         isTrackOnly ? room.presence.track(null, { n })
-        : isPresent ? room.presence.join(null, { n }, { countOnly })
-        : room.presence.watch({ countOnly });
+        : isPresent ? room.presence.join(null, { n })
+        : room.presence.watch();
       this.#track("enter", call, () => room.desired === desired && delete room.desired);
     }
   }
@@ -304,7 +303,7 @@ export class History {
       shown: { status: room.presence.status, error: room.presence.error, count: room.presence.count, users: usersOf(room.presence) },
     }));
     const hooks = [...this.#hooks.values()].filter(hook => hook.topic === topic).map(({ mode, n, received }, at, all) => ({
-      feed: mode === "listen" || mode === "track" ? undefined : mode.endsWith("Count") ? "count" : "list",
+      feed: mode === "listen" || mode === "track" ? undefined : "list",
       n: /^(join|track)/.test(mode) && at === all.findLastIndex(other => other.mode === mode) ? n : undefined,
       listens: mode === "listen",
       received,
@@ -367,8 +366,8 @@ export class History {
     assert.equal(status, isAnyDenied ? "retrying" : this.#friends.size > 0 ? "active" : "idle", `the friends list is ${status}`);
     assert.ok([...online].every(key => expected.includes(key)), "no friend is wrongly online");
 
-    // A 0.3 server rejects the whole list for one key.
-    if (!(isAnyDenied && this.#world.server.isLegacy)) {
+    // A basic hub rejects the whole list for one key.
+    if (!(isAnyDenied && this.#world.server.isBasicHub)) {
       assert.deepEqual([...online].sort(), expected, "every allowed friend is shown");
     }
   }
@@ -380,7 +379,7 @@ export class History {
       const expected = isDenied ? ["retrying", "Forbidden"] : ["active", undefined];
       assert.deepEqual([shown.status, shown.error?.code], expected, `the subscription is ${shown.status} (${shown.error?.code})`);
       if (feed && !isDenied) {
-        assert.deepEqual([shown.count, listOf(shown.users)], [reference.count, feed === "list" ? listOf(usersOf(reference)) : []]);
+        assert.deepEqual([shown.count, listOf(shown.users)], [reference.count, listOf(usersOf(reference))]);
       }
     }
 
@@ -394,13 +393,13 @@ export class History {
     const consumers = this.#consumersOf(topic);
     const feeds = consumers.map(({ feed }) => feed);
     const expected = [
-      feeds.includes("list") ? "presence_diff" : feeds.includes("count") && "presence_count",
+      feeds.includes("list") && "presence_diff",
       consumers.some(({ listens }) => listens) && "presence_message",
     ];
     const received = this.#network.events.filter(event => event[1] === topic).map(([name]) => name);
 
-    // A 0.3 server sends every member a list or a count, even if it needs neither.
-    const hasUnwantedFeed = this.#world.server.isLegacy && !feeds.some(Boolean) && consumers.some(({ n }) => n !== undefined);
+    // A basic hub sends every member the list, even if it does not need it.
+    const hasUnwantedFeed = this.#world.server.isBasicHub && !feeds.some(Boolean) && consumers.some(({ n }) => n !== undefined);
     assert.deepEqual(new Set(received.filter(name => !hasUnwantedFeed || name === "presence_message")), new Set(expected.filter(Boolean)));
     assert.deepEqual(consumers.map(consumer => consumer.received), consumers.map(({ listens }) => Number(listens)));
   }

@@ -7,7 +7,7 @@ const fail = code => {
 };
 const notice = code => ({ code, reason: "Rejected." });
 
-const METHODS_SINCE_0_4 = ["WatchPresenceKeys", "RenewPresenceToken", "TrackPresence", "WatchPresenceView", "UnwatchPresenceView"];
+const OPTIONAL_METHODS = ["WatchPresenceKeys", "RenewPresenceToken", "TrackPresence", "WatchPresenceView", "UnwatchPresenceView"];
 
 export const useVirtualTime = () => install({ toFake: ["setTimeout", "clearTimeout", "Date", "performance"] });
 
@@ -26,9 +26,9 @@ export class ModelServer {
   nextRef = 1000;
   #tokens = 0;
 
-  /** @param isLegacy Whether to behave like 0.3, which lacks the methods in METHODS_SINCE_0_4. */
-  constructor({ isLegacy = false, topicsMax = Infinity, viewKeysMax = 1000 } = {}) {
-    Object.assign(this, { isLegacy, topicsMax, viewKeysMax });
+  /** @param isBasicHub Whether to behave like an application's hub that lacks the methods in OPTIONAL_METHODS. */
+  constructor({ isBasicHub = false, topicsMax = Infinity, viewKeysMax = 1000 } = {}) {
+    Object.assign(this, { isBasicHub, topicsMax, viewKeysMax });
   }
 
   issueToken(user, seconds = 3600, denied = []) {
@@ -127,9 +127,7 @@ class ModelConnection {
         continue;
       }
 
-      if (feed.isCount) {
-        this.emit("presence_count", topic, { keys: Object.keys(entriesOf(now)).length });
-      } else if (feed.sent) {
+      if (feed.sent) {
         this.emit("presence_diff", topic, { joins: entriesOf(joins), leaves: entriesOf(leaves) });
       } else {
         this.emit("presence_state", topic, entriesOf(now));
@@ -162,7 +160,7 @@ class ModelConnection {
       this.emit("presence_ended", topic, { subscription: this.topics.delete(topic) ? "presence" : "messages", ...notice("Forbidden") });
     }
 
-    if (this.#server.isLegacy && this.#denied(this.#keys).length > 0) {
+    if (this.#server.isBasicHub && this.#denied(this.#keys).length > 0) {
       this.#keys = [];
       this.emit("presence_ended", null, { subscription: "keys", ...notice("Forbidden") });
     } else if (this.#denied(this.#keys).join() !== this.#rejectedKeys.join()) {
@@ -183,13 +181,13 @@ class ModelConnection {
       fail("AlreadyJoined");
     }
 
-    this.#enter(topic, { isCount: before?.isCount, presence: { key } });
+    this.#enter(topic, { presence: { key } });
     return this.Update(topic, meta);
   }
 
   TrackPresence(topic, key, meta) {
     const ref = this.Join(topic, key, meta);
-    Object.assign(this.topics.get(topic), { isCount: false, isTrackOnly: true });
+    this.topics.get(topic).isTrackOnly = true;
     return ref;
   }
 
@@ -224,10 +222,6 @@ class ModelConnection {
 
   Watch(topic) {
     this.#enter(topic, {});
-  }
-
-  WatchCount(topic) {
-    this.#enter(topic, { isCount: true, presence: this.topics.get(topic)?.presence });
   }
 
   Leave(topic) {
@@ -282,7 +276,7 @@ class ModelConnection {
   }
 
   #call(method, args) {
-    if (this.#server.isLegacy && METHODS_SINCE_0_4.includes(method)) {
+    if (this.#server.isBasicHub && OPTIONAL_METHODS.includes(method)) {
       return { error: `Failed to invoke '${method}' due to an error on the server. HubException: Method does not exist.` };
     }
 

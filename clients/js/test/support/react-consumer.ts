@@ -1,4 +1,4 @@
-// Code that was written for the React types of 0.4.
+// An application's use of the React types.
 
 import type { PageSnapshot, PresenceProviderProps } from "../../dist/react.js";
 

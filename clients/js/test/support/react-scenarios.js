@@ -64,7 +64,7 @@ const components = {
   },
 
   Room: ({ topic, user, status }) => listOf(hooks.usePresence(topic, { key: user, meta: { status } })),
-  Count: ({ topic }) => output("count", hooks.usePresenceCount(topic).count),
+  Count: ({ topic }) => output("count", hooks.usePresence(topic, { watchOnly: true }).count),
   Connection: () => output("connection", hooks.useConnectionStatus().status),
   LastSeen: () => output("seen", hooks.useLastSeen("bob") instanceof Date ? "known" : "none"),
   Friends: ({ keys }) => [
@@ -123,7 +123,7 @@ const components = {
     useEffect(() => {
       const room = client && new Presence(client, topic);
       room?.onSync(() => setCount(room.count));
-      room?.watch({ countOnly: true }).catch(() => {});
+      room?.watch().catch(() => {});
       return () => void room?.leave();
     }, [client, topic]);
     return output("own-count", count);

@@ -166,13 +166,13 @@ const scenarios = {
     });
   },
 
-  /** Ann joins with only a count, and then adds and removes a list ten times. */
+  /** Ann joins without the list, and then adds and removes a list ten times. */
   async addList() {
     const ann = connectAs("ann");
     const [member, list, observer] = [ann, ann, connectAs("bob")].map(client => new Presence(client, "room"));
     const leaves = [];
     observer.onLeave(key => leaves.push(key));
-    await Promise.all([member.join(null, {}, { countOnly: true }), observer.watch()]);
+    await Promise.all([member.track(null, {}), observer.watch()]);
     for (let round = 0; round < 10; round++) {
       await list.watch();
       await eventually(() => assert.deepEqual(Object.keys(list.state), ["ann"]));

@@ -4,12 +4,12 @@ using Microsoft.AspNetCore.SignalR;
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
 /// <summary>
-/// An application's hub filters may know only the older hub methods. So a newer call that watches topics or keys (a friends list) is first
-/// shown to them as the equivalent older calls, such as <c>Watch</c>, which never run. This class asks the authorizer whether each of those
-/// would have succeeded, because a filter can act on success, for example by adding the connection to a group.
+/// An application's hub filters may guard only the basic hub methods. So a view or a friends list is first shown to them as the equivalent
+/// basic calls, such as <c>Watch</c>, which never run. This class asks the authorizer whether each of those would have succeeded, because a
+/// filter can act on success, for example by adding the connection to a group.
 /// </summary>
-/// <param name="calls">The older calls, before any filter has changed them.</param>
-internal sealed class OlderCallCheck(ConnectionCalls connection, HubCall[] calls)
+/// <param name="calls">The basic calls, before any filter has changed them.</param>
+internal sealed class BasicCallCheck(ConnectionCalls connection, HubCall[] calls)
 {
     private readonly ClientSession _session = connection.Client.Session;
     private readonly HashSet<string> _topics = [.. calls.Select(call => PresenceMethods.TopicOf(call.Arguments)).OfType<string>()];
@@ -18,7 +18,7 @@ internal sealed class OlderCallCheck(ConnectionCalls connection, HubCall[] calls
 
     /// <returns>Null if the authorizer allows the call.</returns>
     /// <exception cref="PresenceException">The call is invalid or exceeds a limit, or the authorizer has timed out.</exception>
-    public async Task<Refusal?> RefusalOfAsync(HubInvocationContext older)
+    public async Task<Refusal?> RefusalOfAsync(HubInvocationContext basic)
     {
         if (!_isCounted)
         {
@@ -27,16 +27,16 @@ internal sealed class OlderCallCheck(ConnectionCalls connection, HubCall[] calls
             _isCounted = true;
         }
 
-        if (older.HubMethodArguments is [IReadOnlyList<string> keys])
+        if (basic.HubMethodArguments is [IReadOnlyList<string> keys])
             return await CheckKeysAsync(keys).ConfigureAwait(false);
 
-        // Filters see the older calls one at a time, so all topics are checked on the first, to overlap slow queries.
-        var topic = PresenceMethods.TopicOf(older.HubMethodArguments) ?? "";
+        // Filters see the basic calls one at a time, so all topics are checked on the first, to overlap slow queries.
+        var topic = PresenceMethods.TopicOf(basic.HubMethodArguments) ?? "";
         var unlistable = _topics.Contains(topic) ? _unlistable ??= CheckTopicsAsync([.. _topics]) : CheckTopicsAsync([topic]);
         return (await unlistable.ConfigureAwait(false)).GetValueOrDefault(topic);
     }
 
-    /// <summary>After the newer method has run: if it allowed only some keys, the older call for those, to show to the filters.</summary>
+    /// <summary>After the real method has run: if it allowed only some keys, the basic call for those, to show to the filters.</summary>
     public HubCall? FindAllowedPart()
     {
         if (calls is not [{ Arguments: [List<string> keys] } whole] || _session.Driver.GrantOf(new(SlotKind.Friends)) is not { } grant)
