@@ -127,7 +127,9 @@ public sealed class OneTrackerTests
         using var host = BuildHostWithAkkaCallback(isAkkaFirst, (_, services) => services.GetRequiredService<Tracker>());
 
         var rejected = await Assert.ThrowsAsync<InvalidOperationException>(() =>
-            asksForTrackerFirst ? Task.Run(() => host.Services.GetRequiredService<Tracker>()).InTime() : Task.Run(() => host.StartAsync()).InTime()
+            asksForTrackerFirst
+                ? Task.Run(() => host.Services.GetRequiredService<Tracker>()).InTime()
+                : Task.Run(() => host.StartAsync()).InTime()
         );
 
         // From .NET 11 on, the container can detect the cycle first.

@@ -15,7 +15,7 @@ public sealed class RedisOptionsTests
     [InlineData("\"REDIS://:Hunter2@cache/3\"", "cache:6379", false, null, "Hunter2", 3)]
     [InlineData("redis://Hunter2@10.0.0.4", "10.0.0.4:6379", false, null, "Hunter2", null)]
     [InlineData("rediss://default:Hunter2@cache:6380?ssl_cert_reqs=CERT_NONE", "cache:6380", true, null, "Hunter2", null)]
-    [InlineData("valkeys://app:a%2Cb%40c@[fd00::4]:6380?connectTimeout=9000", "fd00::4:6380", true, "app", "a,b@c", null)]
+    [InlineData("valkeys://app:a%2Cb%40c@[fd00::4]:6380?connectTimeout=9000", "[fd00::4]:6380", true, "app", "a,b@c", null)]
     [InlineData("rediss://:a/b+c#d?e@f:g=@cache:10000", "cache:10000", true, null, "a/b+c#d?e@f:g=", null)]
     [InlineData("cache:6380,password=aB+/c=,ssl=True,abortConnect=False", "cache:6380", true, null, "aB+/c=", null)]
     [InlineData("cache:6380, user=app, password=Hunter2, defaultDatabase=2,", "cache:6380", false, "app", "Hunter2", 2)]

@@ -42,6 +42,10 @@ internal sealed class HostFolder : IDisposable
         using var archive = new TarReader(unpacked);
         while (archive.GetNextEntry() is { } entry)
         {
+            // Keep today's list of dependencies, because a newer package can have other assemblies.
+            if (entry.Name.EndsWith(".deps.json", StringComparison.Ordinal))
+                continue;
+
             // Delete the link first, so that extraction does not overwrite the current build.
             File.Delete(folder.PathOf(entry.Name));
             entry.ExtractToFile(folder.PathOf(entry.Name), overwrite: false);

@@ -43,7 +43,11 @@ public sealed class EndpointMessageTests : IAsyncLifetime
         await ann.InvokeAsync("SendToTopic", Room, "new_msg", new { text = "Grüße" }).InTime();
 
         const string Expected = """{"name":"new_msg","payload":{"text":"Grüße"},"sender":"ann"}""";
-        Assert.StartsWith($"{Room} {Expected[..^1]},\"id\":", await received.Reader.ReadAsync().AsTask().InTime(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"{Room} {Expected[..^1]},\"id\":",
+            await received.Reader.ReadAsync().AsTask().InTime(),
+            StringComparison.Ordinal
+        );
         Assert.Equal(Expected, await NextMessageAsync(events));
 
         await bob.InvokeAsync("UnlistenToTopic", Room).InTime();

@@ -22,9 +22,7 @@ public sealed class NodePortTests : WebServerTest
         var third = DisposeAfterTest(await HubApp.StartAsync(network.Serve(ports[2])));
         var receiver = DisposeAfterTest(await HubApp.StartAsync(network.Serve(ports[1]), third));
         var sender = DisposeAfterTest(
-            await HubApp.StartAsync(network.Serve(ports[0]), third, add: services =>
-                services.AddSingleton<ILoggerProvider>(log)
-            )
+            await HubApp.StartAsync(network.Serve(ports[0]), third, add: services => services.AddSingleton<ILoggerProvider>(log))
         );
         await Expect.UntilAsync(() => receiver.Tracker.Nodes.Count == 3, "all nodes to know each other");
         await using var messages = await receiver.Tracker.SubscribeMessagesAsync(Room);
