@@ -21,7 +21,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
     private static readonly TimeSpan ReadRetryInterval = TimeSpan.FromSeconds(1);
 
     private readonly SessionRegistry _sessions;
-    private readonly CircuitPolicy _policy;
+    private readonly AccessPolicy _policy;
     private readonly AuthenticationStateProvider? _users;
     private readonly Lock _gate = new();
     private volatile PresenceCaller _caller = new(NewId(), UserId: null, User: null);
@@ -31,7 +31,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
     private int _appliedRead;
     private int _disconnects;
 
-    public CircuitClient(SessionRegistry sessions, CircuitPolicy policy, AuthenticationStateProvider? users = null)
+    public CircuitClient(SessionRegistry sessions, AccessPolicy policy, AuthenticationStateProvider? users = null)
     {
         (_sessions, _policy, _users, AuthenticatedAt) = (sessions, policy, users, sessions.SignOuts?.Timestamp);
         users?.AuthenticationStateChanged += OnUserChanged;
@@ -48,6 +48,8 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
     public int UserChanges { get; private set; }
 
     public ClientKind Kind => ClientKind.Blazor;
+
+    public Trust Trust => Trust.TopicAndKey;
 
     public ClientSession? Session => _session;
 
@@ -77,7 +79,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
             if (_session is { } current)
                 return current;
 
-            var session = _session = new ClientSession(_sessions, NewId(), this, _policy.Policy);
+            var session = _session = new ClientSession(_sessions, NewId(), this, _policy);
             session.Start();
             if (IsDisposed || !IsConnected)
                 session.Driver.Apply(IsDisposed ? core => core.Disconnect() : core => core.SetConnected(false));

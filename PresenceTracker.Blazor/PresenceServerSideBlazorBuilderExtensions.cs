@@ -27,7 +27,7 @@ public static class PresenceServerSideBlazorBuilderExtensions
     {
         builder.Services.AddPresenceTrackerIfMissing();
         PresenceUserIdProvider.AddTo(builder.Services);
-        builder.Services.Configure<UserIdNotice.Endpoints>(endpoints => endpoints.HasOtherThanHubs = true);
+        builder.Services.Configure<PresenceEndpoints>(endpoints => endpoints.HasUsersOutsideHubs = true);
 
         // Our handler records each circuit's last sign of life.
         HubAdmission.ReplaceDefaultHandler(builder.Services);
@@ -36,7 +36,6 @@ public static class PresenceServerSideBlazorBuilderExtensions
         HubAdmission.AddTo(builder.Services);
         ConnectionAuthentication.AddTo(builder.Services);
         ScriptCaching.AddTo(builder.Services);
-        builder.Services.TryAddSingleton(services => new CircuitPolicy(services.GetRequiredService<AccessPolicy>().WithTrustedTopics()));
         builder.Services.TryAddScoped<CircuitEvents>();
         builder.Services.TryAddScoped<CircuitClient>();
         builder.Services.Replace(ServiceDescriptor.Singleton(new PresenceViewSource.Registration(typeof(CircuitViewSource))));
@@ -61,24 +60,7 @@ public static class PresenceServerSideBlazorBuilderExtensions
     }
 
     /// <summary>
-    /// Makes pages ask the application's <see cref="IPresenceAuthorizer"/> before they join or show a topic, and again after
-    /// <see cref="Tracker.ReauthorizeAsync"/> or a change of the authentication state. Use it if topics come from the URL or from other
-    /// input.
-    /// </summary>
-    /// <remarks>
-    /// Without it, these requests are only subject to bans, reserved topics, invisibility and hidden keys. Messages and last-seen
-    /// times always ask the authorizer. Metas come from your code, and are never checked. An authorizer that overrides
-    /// <see cref="StandardPresenceAuthorizer.MayAccessTopicAsync"/> is always asked.
-    /// </remarks>
-    public static IServerSideBlazorBuilder UsePresenceAuthorizer(this IServerSideBlazorBuilder builder)
-    {
-        builder.Services.AddSingleton(services => new CircuitPolicy(services.GetRequiredService<AccessPolicy>()));
-        return builder;
-    }
-
-    /// <summary>
-    /// Puts the presences of prerendered components into the page, so that they are not empty while WebAssembly connects to the hub. If
-    /// you have an authorizer, this also needs <see cref="UsePresenceAuthorizer"/>.
+    /// Puts the presences of prerendered components into the page, so that they are not empty while WebAssembly connects to the hub.
     /// </summary>
     /// <remarks>
     /// Anyone who can open the page gets the keys and whole metas, up to about 256 KB. The hub's middleware, endpoint authorization and
@@ -94,7 +76,6 @@ public static class PresenceServerSideBlazorBuilderExtensions
         new(
             services.GetService<PersistentComponentState>(),
             services.GetRequiredService<ServerPrerenderedData.Cache>(),
-            services.GetRequiredService<CircuitPolicy>(),
             services.GetService<ServerPrerenderedData.BrowserConsent>(),
             setsNames: services.GetRequiredService<SessionRegistry>().Options.Profile.Name is not null
         );

@@ -15,7 +15,6 @@ namespace PresenceTracker.Blazor;
 internal sealed class ServerPrerenderedData(
     PersistentComponentState? state,
     ServerPrerenderedData.Cache cache,
-    CircuitPolicy policy,
     ServerPrerenderedData.BrowserConsent? consent,
     bool setsNames
 ) : PrerenderedData(state)
@@ -30,8 +29,8 @@ internal sealed class ServerPrerenderedData(
     private readonly Dictionary<IComponent, string[]> _forBrowser = [];
     private PersistingComponentStateSubscription? _persistingNameOption;
 
-    // The data has more than the template shows. It bypasses the hub's middleware and filters, and must not bypass its authorizer.
-    private bool MayShareWithBrowser => consent is not null && policy.Policy.ForMessages == policy.Policy;
+    // The data has more than the template shows. It also bypasses the hub's middleware and filters.
+    private bool MayShareWithBrowser => consent is not null;
 
     public static bool CanRunInBrowser(IComponentRenderMode? mode) => mode is InteractiveWebAssemblyRenderMode or InteractiveAutoRenderMode;
 

@@ -56,7 +56,9 @@ internal static partial class HostApplication
         {
             // Without an API key, anyone can write. With user tokens that must not happen, so use a random key that no client knows.
             api.ApiKey = settings.ApiKey ?? (settings.Tokens is null ? null : RandomNumberGenerator.GetHexString(64));
-            api.HasOpenAdminPage = api.ApiKey is null;
+            
+            // HostSettings has checked that a server without credentials is local, or has --insecure.
+            api.HasOpenAdminPage = api.AllowBackendsWithoutKey = api.ApiKey is null;
             api.AllowSearch = api.AllowWordSearch = true;
             api.PreviousApiKey = settings.PreviousApiKey;
             api.EventStreamsMax = settings.EventStreamsMax;
@@ -141,12 +143,6 @@ internal static partial class HostApplication
         }
 
         builder.Logging.AddFilter(HubErrorLog.ReplacedCategory, LogLevel.None);
-
-        // Without user tokens, any client of the Host may use any presence key. That is intended, so it needs no warning.
-        builder.Logging.AddFilter("PresenceTracker.SignalR.Access", LogLevel.Error);
-
-        // The Host has its own check: by default it does not start without a credential if other machines can reach it.
-        builder.Logging.AddFilter("PresenceTracker.SignalR.Http.ApiKeyNotice", LogLevel.Error);
 
         // ASP.NET Core logs each request with its query, where browsers send their token. So keep that log off unless a level is configured
         // for exactly this category.

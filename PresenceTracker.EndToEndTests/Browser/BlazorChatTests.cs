@@ -348,7 +348,7 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
                 authorizer: authorizer ?? new BlockingAuthorizer(),
                 add: services =>
                 {
-                    services.AddRazorComponents().AddInteractiveServerComponents().AddPresence().UsePresenceAuthorizer();
+                    services.AddRazorComponents().AddInteractiveServerComponents().AddPresence();
                     services.AddDataProtection().UseEphemeralDataProtectionProvider();
                 }
             )

@@ -167,6 +167,8 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         var key = page.GetByLabel("API key");
         var problem = page.Locator("#problem");
 
+        await Expect(problem).ToContainTextAsync("requires the API key");
+        await Expect(key).ToBeFocusedAsync();
         await name.FillAsync("ann");
         await page.Keyboard.PressAsync("Enter");
         await Expect(key).ToBeFocusedAsync();

@@ -8,7 +8,7 @@ public sealed class SupabasePageTests(Chromium chromium) : IClassFixture<Chromiu
     [BrowserAndNpmFact]
     public async Task Users_on_two_Hosts_share_presences_and_broadcasts_but_not_with_a_private_channel()
     {
-        await using var cluster = await HostCluster.StartAsync(2);
+        await using var cluster = await HostCluster.StartAsync(2, "--api-key", "any-key"); // The key opens private channels.
         var ann = await OpenAsync(cluster.Hosts[0], "lobby", "ann");
         var bob = await OpenAsync(cluster.Hosts[1], "lobby", "42");
         var eve = await OpenAsync(cluster.Hosts[1], "lobby", "eve", "&private=true");

@@ -87,13 +87,11 @@ public sealed class HostProcessTests
     }
 
     [Fact]
-    public async Task A_public_host_name_without_an_API_key_logs_a_warning()
+    public async Task A_public_host_name_without_an_API_key_fails_startup()
     {
         using var folder = new HostFolder("""{ "AllowedHosts": "presence.example;localhost" }""");
 
-        await using var host = new ConsoleProcess(folder.Program, ["--urls", "http://127.0.0.1:0", "--node-port", "0"]);
-
-        await host.PrintsAsync("AllowedHosts is presence.example;localhost, and there is no API key");
+        await AssertStartFailsAsync("through a reverse proxy", folder.Program, ["--urls", "http://127.0.0.1:0", "--node-port", "0"]);
     }
 
     [Fact]

@@ -88,7 +88,11 @@ public sealed class AutoModeTests(PackageFolder packages, Chromium chromium) : I
     {
         var examples = Example.All.Where(example => example.Page == "docs/guides/blazor-webassembly.md").ToList();
         var (services, endpoints) = (examples[0].Text.Split("\n\n")[0], examples[0].Text.Split("\n\n")[1]);
-        Edit("Online/Program.cs", "var app = ", $"{services}\nbuilder.Services.AddAuthentication().AddCookie();\nvar app = ");
+        const string Users = """
+            builder.Services.AddAuthentication().AddCookie();
+            builder.Services.AddSignalR().AddPresence(options => options.AllowTopics("*").AllowStatus());
+            """;
+        Edit("Online/Program.cs", "var app = ", $"{services}\n{Users}\nvar app = ");
         Edit("Online/Program.cs", "app.Run();", $"{endpoints}\n{SignIn}\napp.Run();");
         Edit("Online.Client/Program.cs", "await builder.Build()", $"{examples[1].Text}\nawait builder.Build()");
         File.WriteAllText(Path.Combine(folder, examples[2].File!), examples[2].Text);

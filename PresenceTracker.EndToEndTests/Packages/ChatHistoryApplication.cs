@@ -13,7 +13,7 @@ internal static class ChatHistoryApplication
     public const string FirstRoom = "acme/general";
 
     private const string Services = """
-        builder.Services.AddRazorComponents().AddInteractiveServerComponents().AddPresence().UsePresenceAuthorizer().PersistPrerenderedPresences();
+        builder.Services.AddRazorComponents().AddInteractiveServerComponents().AddPresence().PersistPrerenderedPresences();
         builder.Logging.AddFilter("Microsoft.EntityFrameworkCore", LogLevel.Warning);
         builder.Services.AddAuthorization().AddAuthentication().AddScheme<Microsoft.AspNetCore.Authentication.AuthenticationSchemeOptions, CookieUsers>("test", null);
         """;

@@ -31,8 +31,6 @@ internal sealed partial class StartNotice(
             LogHttpKeysAllowed();
         foreach (var ignored in settings.Telemetry.IgnoredVariables)
             LogIgnoredTelemetryVariable(ignored.Name, ignored.Expected);
-        if (settings.IsOpenThroughProxy)
-            LogOpenThroughProxy(settings.AllowedHosts, HostOption.ApiKey.Argument, HostOption.Insecure.Argument);
         if (hub.Value.SortBy is { } field)
             ReportSortOrder(field);
 
@@ -61,14 +59,6 @@ internal sealed partial class StartNotice(
         var others = tracker.Nodes.Where(node => !node.IsSelf).Select(node => node.Node.Address).ToList();
         return others.Count == 0 ? "alone" : "with " + string.Join(", ", others);
     }
-
-    [LoggerMessage(
-        4308,
-        LogLevel.Warning,
-        "AllowedHosts is {Hosts}, and there is no API key: if a reverse proxy on this machine forwards requests for those hosts, "
-            + "its clients can create or remove any presence. Set {Key}, or accept the risk with {Insecure}"
-    )]
-    private partial void LogOpenThroughProxy(string? hosts, string key, string insecure);
 
     [LoggerMessage(4309, LogLevel.Information, "{Program} {Version} serves {Urls}; it is node {Node} of cluster {Cluster}, {Peers}")]
     private partial void LogStarted(string program, string version, string urls, string node, string cluster, string peers);

@@ -49,6 +49,7 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
     public static readonly HostOption JwtRequiredClaims = new("jwt-required-claims", "RULE,...");
     public static readonly HostOption JwtAllowHttp = new("jwt-allow-http", null, Off);
     public static readonly HostOption JwtTopics = new("jwt-topics", "PATTERNS");
+    public static readonly HostOption PublicTopics = new("public-topics", "PATTERNS");
     public static readonly HostOption Insecure = new("insecure", null, Off);
     public static readonly HostOption AllowedOrigins = new("allowed-origins", "URL,...");
     public static readonly HostOption PathBase = new("path-base", "PATH");
@@ -76,7 +77,7 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
             "SQLite file or PostgreSQL database that keeps bans and last-seen times across restarts. "
             + "Set a connection string that has a password in the environment",
         [ApiKey] =
-            "API key required for HTTP writes, and for client connections that have no user token (`--jwt-secret`). "
+            "API key required for HTTP requests and client connections that have no user token (`--jwt-secret`). "
             + "Set it in the environment, because other users of the machine can see arguments",
         [PreviousApiKey] = "The old API key, which is still accepted during a rotation",
         [JwtSecret] = "HMAC secret for validating user tokens, at least 32 bytes. A file can hold several, one per line",
@@ -93,6 +94,7 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
         [JwtRequiredClaims] = "Claims that a user token must have or must not have, such as `scp,role=member,sts!=pending`",
         [JwtAllowHttp] = "Allow fetching signing keys over plain HTTP, on a network that you trust",
         [JwtTopics] = "Topics that a token without a `presence` claim may join, such as `room:*,user:{sub}`",
+        [PublicTopics] = "Topics that anyone may read over HTTP without the API key or a token, such as `lobby,stats:*`",
         [Insecure] = "Allow writes without an API key on addresses that other machines can reach",
         [AllowedOrigins] = "Origins that may connect, write and read responses, such as `https://chat.example` or `capacitor://localhost`",
         [PathBase] = "Path prefix, such as `/presence`, if your reverse proxy does not strip it. URLs without the prefix also work",
@@ -130,7 +132,7 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
         [new("hub.connection-queue-bytes-max", "NUMBER", "33554432")] = "Maximum bytes that wait to be sent to one connection",
         [new("hub.node-queue-bytes-max", "NUMBER", "134217728")] =
             "Maximum bytes that wait to be sent to all clients of this node. The default is lower with a heap limit below 1.5 GiB",
-        [new("hub.allow-anonymous", "on/off", "on")] = "Whether clients without the API key can read",
+        [new("hub.allow-anonymous", "on/off", "off with a key")] = "Whether callers without the API key can read every topic",
         [new("hub.close-on-authentication-expiration", "on/off", "on")] = "Whether connections close when their authentication expires",
         [new("hub.renew-tokens-in-place", "on/off", "on")] =
             "Whether hub clients can replace their token without reconnecting. In your own application, the default is off",

@@ -2,6 +2,7 @@ using PresenceTracker.Configuration;
 using PresenceTracker.Configuration.Hocon;
 using PresenceTracker.Host.Monitoring;
 using PresenceTracker.Host.Tokens;
+using PresenceTracker.SignalR.Configuration;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs;
 
@@ -28,8 +29,8 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
     /// <summary>The accepted values of the Host header, separated by semicolons; null to accept any.</summary>
     public string? AllowedHosts { get; init; }
 
-    /// <summary>Whether a reverse proxy on this machine could let remote clients write without an API key.</summary>
-    public bool IsOpenThroughProxy { get; private init; }
+    /// <summary>The patterns of the topics that need no credential to be read.</summary>
+    public required IReadOnlyList<string> PublicTopics { get; init; }
 
     /// <summary>Normalized to the form that browsers send in the Origin header.</summary>
     public required IReadOnlyList<string> AllowedOrigins { get; init; }
@@ -77,7 +78,9 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
         var settings = new HostSettings(values, reader)
         {
             Tokens = tokens,
-            IsOpenThroughProxy = hosts?.Split(';').All(LoopbackHosts.IsLocal) == false && isOpen,
+            PublicTopics = reader.List(HostOption.PublicTopics.Name, "topic names, or prefixes that end in *", item =>
+                PlainText.Unquoted(item) is var pattern && TopicPattern.IsValid(pattern) ? pattern : null
+            ),
             Urls = string.Join(';', urls),
             AllowedHosts = hosts ?? LoopbackHosts.AllowedHosts(served),
             Node = ReadNode(reader, errors),
@@ -112,10 +115,13 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
         if (!isOpen)
             return settings;
 
-        foreach (var url in served.Where(url => !LoopbackHosts.IsLoopback(url)))
+        var exposures = served.Where(url => !LoopbackHosts.IsLoopback(url)).Select(url => $"{url} can be reached from other machines").ToList();
+        if (exposures is [] && hosts?.Split(';').All(LoopbackHosts.IsLocal) == false)
+            exposures.Add($"AllowedHosts is {hosts}, which lets other machines reach the server through a reverse proxy");
+        foreach (var exposure in exposures)
         {
             errors.Add(
-                $"{url} can be reached from other machines, so anyone could write to it: set {HostOption.ApiKey.Argument} "
+                $"{exposure}, so anyone could write to it: set {HostOption.ApiKey.Argument} "
                     + $"{HostOption.ApiKey.Value}, enable user tokens with {HostOption.JwtSecret.Argument} or "
                     + $"{HostOption.JwtIssuer.Argument}, or allow this with {HostOption.Insecure.Argument}"
             );
@@ -151,6 +157,11 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
         // The authentication scheme applies all of the Host's rules for tokens.
         hub.RenewTokensInPlace = true;
         hub.DrainTimeout = TimeSpan.FromSeconds(20);
+        hub.AllowAnonymousReads(PublicTopics);
+
+        // Without user tokens there are no users, so the only question is whether a caller needs the API key.
+        if (Tokens is null)
+            hub.AllowTopics("*");
         reader.SetProperties(hub, keyOf: property => HostOption.Find(HostOption.HubPrefix + property)?.Name);
     }
 

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Authentication;
 using PresenceTracker.Host.Http;
+using PresenceTracker.Host.Settings;
 using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Socket;
@@ -19,7 +20,7 @@ internal enum EndpointAccess
 /// <summary>
 /// Rejects requests without the credentials that their endpoint needs: the API key, unless its metadata or its name says otherwise.
 /// </summary>
-internal sealed class TokenGate(RequestDelegate next)
+internal sealed class TokenGate(RequestDelegate next, HostSettings settings)
 {
     private const string EventStreamName = "WatchTopic";
     private const string NeedsApiKey = "This request requires the API key. Send the header \"Authorization: Bearer KEY\".";
@@ -27,7 +28,8 @@ internal sealed class TokenGate(RequestDelegate next)
         "This request requires a user token or the API key, as \"Authorization: Bearer ...\" or as the query parameter access_token.";
 
     // The HTTP endpoints that ask the authorizer about one topic. /api/keys and /api/events would reveal the names of topics.
-    private static readonly string[] UserEndpointNames = ["ListPresences", "CountPresences", EventStreamName, "PublishMessage"];
+    private static readonly string[] ReadEndpointNames = ["ListPresences", "CountPresences", EventStreamName];
+    private static readonly string[] UserEndpointNames = [.. ReadEndpointNames, "PublishMessage"];
 
     public static EndpointAccess AccessOf(HttpContext context) =>
         context.GetEndpoint() switch
@@ -46,6 +48,8 @@ internal sealed class TokenGate(RequestDelegate next)
             || access == EndpointAccess.Anyone
             || HostAuthorizer.IsBackend(context.User)
             || (access == EndpointAccess.Users && context.User.Identity?.IsAuthenticated == true)
+            // The access policy rejects an anonymous caller in every other topic.
+            || (settings.PublicTopics.Count > 0 && IsAnonymousRead(context))
             // phoenix.js does not send its authToken with every request. The endpoint checks the session's own token.
             || (isPolling && LongPollEndpoint.NamesSession(context.Request))
         )
@@ -73,6 +77,9 @@ internal sealed class TokenGate(RequestDelegate next)
         context.Response.Headers.WWWAuthenticate = rejected is null ? "Bearer" : "Bearer error=\"invalid_token\"";
         await HostProblems.Of(StatusCodes.Status401Unauthorized, code, reason).ExecuteAsync(context);
     }
+
+    private static bool IsAnonymousRead(HttpContext context) =>
+        ReadEndpointNames.Contains(EndpointNameOf(context)) && !RequestCredentials.Of(context.Request).Any();
 
     private static string? EndpointNameOf(HttpContext context) =>
         context.GetEndpoint()?.Metadata.GetMetadata<IEndpointNameMetadata>()?.EndpointName;

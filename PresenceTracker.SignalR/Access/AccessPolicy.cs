@@ -1,24 +1,27 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using Microsoft.AspNetCore.Authentication;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Access;
 
 /// <summary>
-/// Decides every client request, on every endpoint: reserved names, the caller's bans, anonymous access and then the authorizer. A check
-/// returns null for full access, or else a <c>Refusal</c>. A refusal with a <c>Scope</c> is a partial grant: <c>PublishOnly</c>, for
-/// example, allows being present without reading. Code that does not look for that scope treats it as a plain refusal. Thread-safe.
+/// Decides every client request, on every endpoint: reserved names, the caller's bans, the topics that the options name, and then the
+/// authorizer, whose base class applies the <see cref="DefaultRules"/>. A check returns null for full access, or else a <c>Refusal</c>. A
+/// refusal with a <c>Scope</c> is a partial grant: <c>PublishOnly</c>, for example, allows being present without reading. Code that does
+/// not look for that scope treats it as a plain refusal. Thread-safe.
 /// </summary>
 /// <remarks>Checks stop waiting when their token is canceled, so an authorizer that ignores it cannot keep a connection open.</remarks>
-internal sealed class AccessPolicy(
+internal sealed partial class AccessPolicy(
     Tracker tracker,
     IPresenceAuthorizer authorizer,
     IOptions<PresenceHubOptions> options,
     ProfileWriter profiles,
-    IAuthenticationSchemeProvider? schemes = null,
+    DefaultRules defaults,
+    ILogger<AccessPolicy> logger,
     IEnumerable<IMetaRule>? metaRules = null
 )
 {
@@ -27,53 +30,39 @@ internal sealed class AccessPolicy(
     // Bounded, because a connection's other calls in the same topic wait for the one that is being authorized.
     private static readonly TimeSpan AuthorizerTimeout = TimeSpan.FromSeconds(30);
 
-    public static readonly Refusal Anonymous = new(PresenceErrorCode.Unauthenticated, "This request requires authentication.");
+    public static readonly Refusal Anonymous = new(PresenceErrorCode.Unauthenticated, DefaultRules.NeedsUser);
 
-    /// <summary>Set if the application's code chooses the topics and keys. Joins and lists then skip most authorizers.</summary>
-    public bool TrustsTopics { get; private init; }
+    private readonly LogThrottle _logThrottle = new(tracker.SystemClock) { Interval = TimeSpan.FromMinutes(1) };
 
-    /// <summary>The policy for sending and listening, which always asks an authorizer that the application has registered.</summary>
-    public AccessPolicy ForMessages =>
-        TrustsTopics && HasAuthorizer ? field ??= new(tracker, authorizer, options, profiles, schemes, metaRules) : this;
-
-    public bool HasAuthorizer => authorizer is not UserIdAuthorizer;
+    public bool HasAuthorizer => authorizer.GetType() != typeof(StandardPresenceAuthorizer);
 
     /// <summary>Whether the authorizer implements <c>StampMessageAsync</c>. If not, a message skips that step and its cost.</summary>
     public bool StampsMessages { get; } = ApplicationAuthorizer.StampsMessages(authorizer);
-
-    /// <summary>The policy for Blazor pages that choose their own topics and keys.</summary>
-    public AccessPolicy WithTrustedTopics() => new(tracker, authorizer, options, profiles, metaRules: metaRules) { TrustsTopics = true };
 
     /// <inheritdoc cref="ApplicationAuthorizer.DecidesListingAsync"/>
     public ValueTask<bool> DecidesListingAsync() => ApplicationAuthorizer.DecidesListingAsync(authorizer);
 
     /// <summary>Whether the application has an authentication scheme, so that a token can change the outcome.</summary>
-    public async ValueTask<bool> CanAuthenticateAsync() =>
-        schemes is not null && (await schemes.GetAllSchemesAsync().ConfigureAwait(false)).Any();
+    public async ValueTask<bool> CanAuthenticateAsync() => (await defaults.ForAsync(Trust.None).ConfigureAwait(false)).HasUsers;
 
     public async ValueTask<Refusal?> CheckJoinAsync(Requester requester, string topic, string key, CancellationToken token)
     {
-        var refusal = CheckRules(requester, topic, key: null);
-        if (refusal is null)
-        {
-            var answer = AskAboutTopicAsync(rules => rules.MayJoinAsync(requester.Caller, topic, key, token));
-            refusal = await AskAsync(requester, nameof(authorizer.MayJoinAsync), answer, token).ConfigureAwait(false);
-        }
+        var refusal = await AskAsync(requester, topic, nameof(authorizer.MayJoinAsync), Ask, token).ConfigureAwait(false);
 
         // Only a caller who may use the key learns of its ban and the reason.
         return refusal is null or { Scope: GrantScope.PublishOnly } ? Bans.RefusalOf(tracker, topic, key) ?? refusal : refusal;
+
+        ValueTask<PresenceAccess> Ask(PresenceCaller caller) => authorizer.MayJoinAsync(caller, topic, key, token);
     }
 
     public async ValueTask<Refusal?> CheckListAsync(Requester requester, string topic, CancellationToken token)
     {
-        var refusal = CheckRules(requester, topic, key: null);
-        if (refusal is null)
-        {
-            var answer = AskAboutTopicAsync(rules => rules.MayListAsync(requester.Caller, topic, token));
-            refusal = await AskAsync(requester, nameof(authorizer.MayListAsync), answer, token).ConfigureAwait(false);
-        }
+        // The authorizer has no say about a public topic, which a rejected user could read anonymously.
+        return defaults.IsPublic(topic)
+            ? Bans.RefusalOf(tracker, requester.UserIds, topic, key: null)
+            : await AskAsync(requester, topic, nameof(authorizer.MayListAsync), Ask, token).ConfigureAwait(false);
 
-        return refusal;
+        ValueTask<PresenceAccess> Ask(PresenceCaller caller) => authorizer.MayListAsync(caller, topic, token);
     }
 
     /// <summary>Returns the topics that the client may not list. Throws if it may not read anything at all.</summary>
@@ -83,7 +72,8 @@ internal sealed class AccessPolicy(
         CancellationToken token
     )
     {
-        CheckRules(requester, topic: null, key: null)?.Throw();
+        if (!Array.Exists(topics, defaults.IsPublic))
+            CheckRules(requester, topic: null, key: null)?.Throw();
         var rejected = new ConcurrentDictionary<string, Refusal>();
         var parallel = new ParallelOptions { MaxDegreeOfParallelism = ParallelChecksMax, CancellationToken = token };
         await Parallel
@@ -100,21 +90,14 @@ internal sealed class AccessPolicy(
     {
         foreach (var key in keys)
             Bans.CheckNotReserved(key);
-        return CheckRules(requester, topic: null, key: null)
-            ?? await AskAsync(requester, nameof(authorizer.MayWatchAsync), authorizer.MayWatchAsync(requester.Caller, keys, token), token)
-                .ConfigureAwait(false);
+        return await AskAsync(requester, topic: null, nameof(authorizer.MayWatchAsync), Ask, token).ConfigureAwait(false);
+
+        ValueTask<PresenceAccess> Ask(PresenceCaller caller) => authorizer.MayWatchAsync(caller, keys, token);
     }
 
-    /// <param name="key">The sender's key in the topic, which is known not to be banned; null if it has none.</param>
-    public async ValueTask<Refusal?> CheckSendAsync(Requester requester, string topic, string? key, string name, CancellationToken token) =>
-        CheckRules(requester, topic, key: null)
-        ?? await AskAsync(
-                requester,
-                nameof(authorizer.MaySendAsync),
-                authorizer.MaySendAsync(requester.Caller, topic, key, name, token),
-                token
-            )
-            .ConfigureAwait(false);
+    /// <param name="key">The key under which the sender may join the topic, which is known not to be banned; null if it has none.</param>
+    public ValueTask<Refusal?> CheckSendAsync(Requester requester, string topic, string? key, string name, CancellationToken token) =>
+        AskAsync(requester, topic, nameof(authorizer.MaySendAsync), caller => authorizer.MaySendAsync(caller, topic, key, name, token), token);
 
     /// <summary>Returns the message as the authorizer wants it delivered. Only the timeout cancels it, since it may be saving.</summary>
     /// <exception cref="PresenceException">The payload is not valid JSON, or the authorizer rejects the message.</exception>
@@ -209,11 +192,11 @@ internal sealed class AccessPolicy(
             new(message, PresenceErrorCode.LimitExceeded) { Limit = limit };
     }
 
-    /// <summary>The rules that hold regardless of the authorizer: reserved topics, bans and <c>AllowAnonymous</c>.</summary>
+    /// <summary>The rules that hold regardless of the authorizer: reserved topics, bans and <c>AllowAnonymous = false</c>.</summary>
     /// <param name="topic">Null for a request that is not about one topic.</param>
     public Refusal? CheckRules(Requester requester, string? topic, string? key) =>
         Bans.RefusalOf(tracker, requester.UserIds, topic, key)
-        ?? (requester.IsAnonymous && !requester.HasApiKey && !options.Value.AllowAnonymous ? Anonymous : null);
+        ?? (requester.IsAnonymous && !requester.HasApiKey && options.Value.AllowAnonymous == false ? Anonymous : null);
 
     private static InvalidOperationException NullResult(string method, string expected) =>
         new(
@@ -221,32 +204,38 @@ internal sealed class AccessPolicy(
                 + "implementations (CallBase = true in Moq), or derive a class from StandardPresenceAuthorizer instead."
         );
 
-    private ValueTask<PresenceAccess> AskAboutTopicAsync(Func<IPresenceAuthorizer, ValueTask<PresenceAccess>> ask) =>
-        TrustsTopics ? ApplicationAuthorizer.AskIfItRestrictsTopicsAsync(authorizer, ask) : ask(authorizer);
-
     private ValueTask<T> WaitAsync<T>(ValueTask<T> answer, CancellationToken token) =>
         answer.IsCompleted ? answer : new(answer.AsTask().WaitAsync(AuthorizerTimeout, tracker.SystemClock, token));
 
-    // An anonymous caller gets Unauthenticated instead of Forbidden, so that its client knows that a token helps.
+    /// <param name="topic">Null for a request about users.</param>
     private async ValueTask<Refusal?> AskAsync(
         Requester requester,
+        string? topic,
         string method,
-        ValueTask<PresenceAccess> answer,
+        Func<PresenceCaller, ValueTask<PresenceAccess>> ask,
         CancellationToken token
     )
     {
-        var refusal = (await WaitAsync(answer, token).ConfigureAwait(false) ?? throw NullResult(method, "a PresenceAccess")).Refusal;
-        if (refusal is { Code: PresenceErrorCode.Forbidden } && requester.IsAnonymous && await CanAuthenticateAsync().ConfigureAwait(false))
-            return refusal with { Code = PresenceErrorCode.Unauthenticated };
-        return refusal;
+        if (CheckRules(requester, topic, key: null) is { } ruledOut)
+            return ruledOut;
+
+        var rules = await defaults.ForAsync(requester.HasApiKey ? Trust.Backend : requester.Trust).ConfigureAwait(false);
+        var refusal = (topic is null ? null : rules.CheckNamed(requester.Caller, topic).Refusal)
+            ?? (
+                await WaitAsync(ask(requester.Caller with { Defaults = rules }), token).ConfigureAwait(false)
+                ?? throw NullResult(method, "a PresenceAccess")
+            ).Refusal;
+
+        // Throttled by the kind of rule, because a client chooses the topic.
+        if (refusal?.MissingRule is { } missing && _logThrottle.ShouldLog(refusal.Message))
+            LogMissingRule(refusal.Message, LogText.Escape(missing));
+
+        // An anonymous caller gets Unauthenticated instead of Forbidden, so that its client knows that a token helps.
+        return refusal is { Code: PresenceErrorCode.Forbidden } && requester.IsAnonymous && rules.HasUsers
+            ? refusal with { Code = PresenceErrorCode.Unauthenticated }
+            : refusal;
     }
-}
 
-/// <summary>The client behind a request.</summary>
-/// <param name="UserIds">Every user that the connection has been authenticated as. Their bans apply.</param>
-internal readonly record struct Requester(PresenceCaller Caller, bool HasApiKey, string[] UserIds)
-{
-    public bool IsAnonymous => Caller.UserId is null && Caller.User?.Identities.Any(identity => identity.IsAuthenticated) != true;
-
-    public Requester ForServerTracking() => this with { Caller = Caller with { IsServerTracking = true } };
+    [LoggerMessage(3005, LogLevel.Warning, "Rejected a presence client: {Reason} {Rule}. Each reason is logged at most once a minute")]
+    private partial void LogMissingRule(string reason, string rule);
 }

@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Authentication;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Handlers;
@@ -9,18 +8,27 @@ namespace PresenceTracker.SignalR.Access;
 internal static partial class ApplicationAuthorizer
 {
     /// <summary>Returns an authorizer that a singleton can keep, whatever the lifetime of the registered one.</summary>
-    public static IPresenceAuthorizer Resolve(IServiceProvider services)
-    {
-        var (lifetimes, schemes) = (services.GetRequiredService<CallbackLifetimes>(), services.GetService<IAuthenticationSchemeProvider>());
-        var count = lifetimes.RegistrationsOf<IPresenceAuthorizer>().Count(each => each.ImplementationType != typeof(UserIdAuthorizer));
-        if (count > 1)
-            LogSeveral(services.GetRequiredService<ILogger<AuthorizerNotice>>(), count);
+    public static IPresenceAuthorizer Resolve(IServiceProvider services) =>
+        services.GetRequiredService<CallbackLifetimes>().Resolve<IPresenceAuthorizer>(scopes => new ScopedAuthorizer(scopes))
+        ?? throw new InvalidOperationException("The default IPresenceAuthorizer was removed. Register one with AddPresenceAuthorizer.");
 
-        var authorizer = lifetimes.Resolve<IPresenceAuthorizer>(scopes => new ScopedAuthorizer(scopes, schemes))
-            ?? throw new InvalidOperationException("The default IPresenceAuthorizer was removed. Register one with AddPresenceAuthorizer.");
-        (authorizer as StandardPresenceAuthorizer)?.UseSchemes(schemes);
-        return authorizer;
+    public static void WarnIfSeveral(IServiceProvider services)
+    {
+        var registrations = services.GetRequiredService<CallbackLifetimes>().RegistrationsOf<IPresenceAuthorizer>();
+        if (registrations.Count(each => TypeOf(each) != typeof(StandardPresenceAuthorizer)) is > 1 and var count)
+            LogSeveral(services.GetRequiredService<ILogger<AccessPolicy>>(), count);
     }
+
+    /// <returns>Null for a factory.</returns>
+    public static Type? TypeOf(ServiceDescriptor? registration) =>
+        registration?.ImplementationType ?? registration?.ImplementationInstance?.GetType();
+
+    /// <summary>False if the authorizer is known to allow no more than the options do. It is not created for this.</summary>
+    public static bool MayHaveAccessRules(IServiceProvider services) =>
+        TypeOf(services.GetRequiredService<CallbackLifetimes>().RegistrationsOf<IPresenceAuthorizer>().LastOrDefault()) is not { } type
+        || !type.IsAssignableTo(typeof(StandardPresenceAuthorizer))
+        || type.IsAssignableTo(typeof(ClaimsPresenceAuthorizer))
+        || AuthorizerOverrides.Of(type) is { DecidesTopics: true } or { Watch: true };
 
     /// <summary>True for every scoped authorizer, because a factory can return another type for each call.</summary>
     public static bool StampsMessages(IPresenceAuthorizer authorizer) => !IsDefault(authorizer.StampMessageAsync);
@@ -28,18 +36,6 @@ internal static partial class ApplicationAuthorizer
     /// <summary>Whether it replaces the default rule for listing. <c>MayAccessTopicAsync</c> only restricts that rule.</summary>
     public static ValueTask<bool> DecidesListingAsync(IPresenceAuthorizer authorizer) =>
         authorizer is ScopedAuthorizer scoped ? scoped.CallAsync(DecidesListingAsync) : new(!IsDefault(authorizer.MayListAsync));
-
-    /// <summary>Allows the request unless the authorizer overrides <c>MayAccessTopicAsync</c>, which no endpoint may bypass.</summary>
-    public static ValueTask<PresenceAccess> AskIfItRestrictsTopicsAsync(
-        IPresenceAuthorizer authorizer,
-        Func<IPresenceAuthorizer, ValueTask<PresenceAccess>> ask
-    ) =>
-        authorizer switch
-        {
-            ScopedAuthorizer scoped => scoped.CallAsync(inner => AskIfItRestrictsTopicsAsync(inner, ask)),
-            StandardPresenceAuthorizer standard when !IsDefault(standard.MayAccessTopicAsync) => ask(authorizer),
-            _ => new(PresenceAccess.Allowed),
-        };
 
     private static bool IsDefault(Delegate rule) =>
         rule.Method.DeclaringType == typeof(IPresenceAuthorizer) || rule.Method.DeclaringType == typeof(StandardPresenceAuthorizer);

@@ -53,13 +53,16 @@ public class ClaimsPresenceAuthorizer : StandardPresenceAuthorizer
             : claim.MayJoin(topic, user) ? PresenceAccess.Allowed
             : claim.MayTrack(topic, user) ? PresenceAccess.PublishOnly
             : Deny($"The token does not allow joining {topic}."));
-        return RestrictAsync(granted, caller, topic, cancellationToken);
+        return RestrictJoinAsync(granted, caller, topic, cancellationToken);
     }
 
     /// <inheritdoc/>
     public override ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken)
     {
-        var granted = Decide(caller, (claim, user) => claim.MayList(topic, user) ? PresenceAccess.Allowed
+        if (ListsWhatItMayJoin(caller) && caller.UserId is { } id && ClaimOf(caller.User).MayJoin(topic, id))
+            return AskJoinRuleAsync(caller, topic, cancellationToken);
+
+        var granted = Decide(caller, (claim, user) => claim.MayList(topic, user) || claim.MayJoin(topic, user) ? PresenceAccess.Allowed
             : claim.MayWatchFriendsIn(topic, user) ? PresenceAccess.WatchedKeysOnly
             : Deny($"The token does not allow reading {topic}."));
         return RestrictAsync(granted, caller, topic, cancellationToken);
@@ -123,6 +126,9 @@ public class ClaimsPresenceAuthorizer : StandardPresenceAuthorizer
     /// hides nothing.
     /// </summary>
     internal static PresenceClaim? FindClaim(PresenceCaller caller) => caller.User?.FindFirst(ClaimType) is { } claim ? Parse(claim) : null;
+
+    // The token names the topics.
+    private protected override PresenceAccess DefaultAccessTo(PresenceCaller caller, string topic) => PresenceAccess.Allowed;
 
     private static PresenceClaim Parse(Claim claim) => Parsed.GetValue(claim, static claim => PresenceClaim.Parse(claim.Value));
 

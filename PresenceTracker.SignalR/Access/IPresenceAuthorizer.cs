@@ -4,8 +4,8 @@ using PresenceTracker.Messages;
 namespace PresenceTracker.SignalR.Access;
 
 /// <summary>
-/// Decides what clients may do on hubs and sockets, and in HTTP requests without the API key. If a method throws or takes more
-/// than 30 seconds, the request is rejected. To keep the default rules and add your own, derive from
+/// Decides what clients may do on hubs, sockets and Blazor pages, and in HTTP requests without the API key. If a method throws or takes
+/// more than 30 seconds, the request is rejected. To keep the default rules and add your own, derive from
 /// <see cref="StandardPresenceAuthorizer"/>.
 /// </summary>
 /// <remarks>
@@ -168,6 +168,8 @@ public sealed class PresenceAccess
         return new PresenceAccess(new Refusal(code, reason));
     }
 
+    internal static PresenceAccess Of(Refusal refusal) => new(refusal);
+
     private static PresenceAccess Scoped(GrantScope scope, string reason) =>
         new(new(PresenceErrorCode.Forbidden, reason) { Scope = scope });
 }
@@ -183,4 +185,20 @@ public sealed record PresenceCaller(string ConnectionId, string? UserId, ClaimsP
     /// <c>AddPresence&lt;THub&gt;</c>. False for a client's own join, which also lets it read the topic.
     /// </summary>
     public bool IsServerTracking { get; init; }
+
+    internal bool IsAnonymous => UserId is null && User?.Identities.Any(identity => identity.IsAuthenticated) != true;
+
+    /// <summary>Not a service of the authorizer, which a derived class would have to pass on, and a decorator would hide.</summary>
+    internal DefaultRules Defaults { get; init; } = DefaultRules.OfDirectCall;
+
+    /// <summary>Set while the default rule for joining asks the rule for listing, or the reverse. An override may call back.</summary>
+    internal bool IsForOtherRule { get; init; }
+
+    /// <summary>Compares the public members.</summary>
+    public bool Equals(PresenceCaller? other) =>
+        other is not null
+        && (ConnectionId, UserId, User, IsServerTracking).Equals((other.ConnectionId, other.UserId, other.User, other.IsServerTracking));
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashCode.Combine(ConnectionId, UserId, User, IsServerTracking);
 }

@@ -17,8 +17,8 @@ public static class PresenceAuthorizerServiceCollectionExtensions
         where TAuthorizer : class, IPresenceAuthorizer
     {
         var registration = services.LastOrDefault(service => service.ServiceType == typeof(IPresenceAuthorizer) && !service.IsKeyedService);
-        var other = registration?.ImplementationType ?? registration?.ImplementationInstance?.GetType();
-        if (other is not null && other != typeof(UserIdAuthorizer) && !other.IsAssignableFrom(typeof(TAuthorizer)))
+        var other = ApplicationAuthorizer.TypeOf(registration);
+        if (other is not null && other != typeof(StandardPresenceAuthorizer) && !other.IsAssignableFrom(typeof(TAuthorizer)))
         {
             throw new InvalidOperationException(
                 $"{typeof(TAuthorizer).Name} would replace the rules of {other.Name}, because an application has one authorizer. "

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using PresenceTracker.SignalR.Configuration;
 
 namespace PresenceTracker.SignalR.Access;
 
@@ -9,8 +10,6 @@ namespace PresenceTracker.SignalR.Access;
 /// </summary>
 internal sealed class PresenceClaim
 {
-    private const string UserPlaceholder = "{sub}";
-
     private readonly Dictionary<string, string[]> _patterns = [];
 
     public Meta? Meta { get; private set; }
@@ -26,7 +25,7 @@ internal sealed class PresenceClaim
 
     /// <exception cref="FormatException">A pattern is invalid.</exception>
     public static PresenceClaim OfTopics(IEnumerable<string> patterns) =>
-        new() { _patterns = { ["join"] = [.. patterns.Select(Checked)] } };
+        new() { _patterns = { ["join"] = [.. patterns.Select(TopicPattern.Checked)] } };
 
     public static PresenceClaim Parse(string json)
     {
@@ -49,7 +48,7 @@ internal sealed class PresenceClaim
 
     public bool MayJoin(string topic, string user) => Matches("join", topic, user);
 
-    public bool MayList(string topic, string user) => Matches("list", topic, user) || MayJoin(topic, user);
+    public bool MayList(string topic, string user) => Matches("list", topic, user);
 
     public bool MayTrack(string topic, string user) => Matches("track", topic, user);
 
@@ -57,19 +56,8 @@ internal sealed class PresenceClaim
 
     public bool MayWatch(string key, string user) => Matches("friends", key, user);
 
-    // The wildcard is found before the user id is inserted, so a * in the id is literal.
     private bool Matches(string member, string name, string user) =>
-        _patterns.TryGetValue(member, out var patterns)
-        && patterns.Any(pattern =>
-            pattern.EndsWith('*')
-                ? name.StartsWith(pattern[..^1].Replace(UserPlaceholder, user, StringComparison.Ordinal), StringComparison.Ordinal)
-                : name == pattern.Replace(UserPlaceholder, user, StringComparison.Ordinal)
-        );
-
-    private static string Checked(string? pattern) =>
-        pattern is { Length: > 0 } && !pattern.AsSpan(..^1).Contains('*')
-            ? pattern
-            : throw new FormatException($"Invalid pattern '{pattern}'. Expected a name, or a prefix that ends in *.");
+        _patterns.TryGetValue(member, out var patterns) && patterns.Any(pattern => TopicPattern.Matches(pattern, name, user));
 
     private static string[] PatternsOf(JsonElement value) =>
         value.ValueKind switch
@@ -79,7 +67,7 @@ internal sealed class PresenceClaim
             _ => [.. value.EnumerateArray().Select(PatternOf)],
         };
 
-    private static string PatternOf(JsonElement item) => IsInteger(item) ? item.GetRawText() : Checked(item.GetString());
+    private static string PatternOf(JsonElement item) => IsInteger(item) ? item.GetRawText() : TopicPattern.Checked(item.GetString());
 
     // Checked as text, because an id can exceed 64 bits.
     private static bool IsInteger(JsonElement item) =>

@@ -11,7 +11,6 @@ internal sealed class PresenceUserIdProvider(IOptions<PresenceHubOptions> option
     /// <summary>Replaces SignalR's default provider, but not the application's own.</summary>
     public static void AddTo(IServiceCollection services)
     {
-        services.AddHostedService<UserIdNotice>();
         for (var index = 0; index < services.Count; index++)
         {
             var service = services[index];

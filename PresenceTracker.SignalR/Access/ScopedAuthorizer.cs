@@ -1,11 +1,10 @@
-using Microsoft.AspNetCore.Authentication;
 using Microsoft.Extensions.DependencyInjection;
 using PresenceTracker.Messages;
 
 namespace PresenceTracker.SignalR.Access;
 
 /// <summary>Stands in for an authorizer that is registered as scoped, and resolves it in a new service scope for each call.</summary>
-internal sealed class ScopedAuthorizer(IServiceScopeFactory scopes, IAuthenticationSchemeProvider? schemes) : IPresenceAuthorizer
+internal sealed class ScopedAuthorizer(IServiceScopeFactory scopes) : IPresenceAuthorizer
 {
     public ValueTask<PresenceAccess> MayJoinAsync(PresenceCaller caller, string topic, string key, CancellationToken token) =>
         CallAsync(authorizer => authorizer.MayJoinAsync(caller, topic, key, token));
@@ -40,7 +39,6 @@ internal sealed class ScopedAuthorizer(IServiceScopeFactory scopes, IAuthenticat
         var scope = scopes.CreateAsyncScope();
         await using var scopeLifetime = scope.ConfigureAwait(false);
         var authorizer = scope.ServiceProvider.GetRequiredService<IPresenceAuthorizer>();
-        (authorizer as StandardPresenceAuthorizer)?.UseSchemes(schemes);
         return await call(authorizer).ConfigureAwait(false);
     }
 }

@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Authentication;
 using PresenceTracker.Messages;
 
 namespace PresenceTracker;
@@ -8,9 +7,11 @@ namespace PresenceTracker;
 /// <c>AddPresenceAuthorizer</c>. To restrict topics, override <see cref="MayAccessTopicAsync"/>.
 /// </summary>
 /// <remarks>
-/// <para>Every client can read everything, and can send to the topics that it has joined. An authenticated user can only join under their
-/// user id. An anonymous client can join, under any key, only if the application has no authentication scheme.</para>
-/// <para>An override replaces the rule of its method. Call the base method to keep it.</para>
+/// <para>An application without authentication and without an API key is open. In any other, anonymous callers get nothing, and users get
+/// the topics that <c>AllowTopics</c> names or your overrides allow. A user can only join under their user id, and can send to the topics
+/// that they have joined.</para>
+/// <para>An override replaces the rule of its method. Call the base method to keep it. If you override only one of
+/// <see cref="MayJoinAsync"/> and <see cref="MayListAsync"/>, your rule restricts the other too.</para>
 /// </remarks>
 public class StandardPresenceAuthorizer : IPresenceAuthorizer
 {
@@ -18,19 +19,13 @@ public class StandardPresenceAuthorizer : IPresenceAuthorizer
         "The authenticated user has no id: the claim NameIdentifier is missing. "
         + "Add that claim, or call UseUserId in AddPresence with a function that returns an id for this user.";
 
-    private static readonly PresenceAccess Anonymous = PresenceAccess.Refused(
-        "Authentication is required to join a topic.",
-        PresenceErrorCode.Unauthenticated
-    );
-
-    private IAuthenticationSchemeProvider? _schemes;
-    private bool _knowsSchemes;
+    private protected AuthorizerOverrides Overrides => AuthorizerOverrides.Of(GetType());
 
     /// <summary>
     /// Decides whether the caller may use the topic: join it, list it, and receive and send its messages. It is called for requests that
-    /// the other rules allow, so it can only restrict them, and an override need not call it. Allows all by default.
+    /// the other rules allow, so an override need not call it. By default, it allows the topics that <c>AllowTopics</c> names.
     /// </summary>
-    /// <param name="caller">Can be anonymous.</param>
+    /// <param name="caller">Anonymous only if the application admits anonymous callers.</param>
     /// <returns>
     /// <see cref="PresenceAccess.PublishOnly"/> allows only joining, and <see cref="PresenceAccess.WatchedKeysOnly"/> only keys views.
     /// </returns>
@@ -38,23 +33,21 @@ public class StandardPresenceAuthorizer : IPresenceAuthorizer
         PresenceCaller caller,
         string topic,
         CancellationToken cancellationToken
-    ) => new(PresenceAccess.Allowed);
+    ) => new(DefaultAccessTo(caller, topic));
 
     /// <inheritdoc/>
-    public virtual async ValueTask<PresenceAccess> MayJoinAsync(
+    public virtual ValueTask<PresenceAccess> MayJoinAsync(
         PresenceCaller caller,
         string topic,
         string key,
         CancellationToken cancellationToken
-    )
-    {
-        var access = await CheckKeyAsync(caller, key).ConfigureAwait(false);
-        return await RestrictAsync(access, caller, topic, cancellationToken).ConfigureAwait(false);
-    }
+    ) => RestrictJoinAsync(caller.Defaults.CheckKey(caller, key, Overrides.DecidesTopics), caller, topic, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken) =>
-        MayAccessTopicAsync(caller, topic, cancellationToken);
+        ListsWhatItMayJoin(caller)
+            ? AskJoinRuleAsync(caller, topic, cancellationToken)
+            : RestrictAsync(caller.Defaults.CheckReader(caller, topic), caller, topic, cancellationToken);
 
     /// <inheritdoc/>
     public virtual ValueTask<PresenceAccess> MaySendAsync(
@@ -63,14 +56,22 @@ public class StandardPresenceAuthorizer : IPresenceAuthorizer
         string? key,
         string name,
         CancellationToken cancellationToken
-    ) => key is null ? new(PresenceAccess.NotJoined) : MayAccessTopicAsync(caller, topic, cancellationToken);
+    )
+    {
+        // A caller has a key only in a topic that it may join, so only the application's own rule can still object.
+        if (key is not null)
+            return Overrides.Topic ? MayAccessTopicAsync(caller, topic, cancellationToken) : new(PresenceAccess.Allowed);
+
+        var access = caller.Defaults.CheckCaller(caller);
+        return new(access == PresenceAccess.Allowed ? PresenceAccess.NotJoined : access);
+    }
 
     /// <inheritdoc/>
     public virtual ValueTask<PresenceAccess> MayWatchAsync(
         PresenceCaller caller,
         IReadOnlyCollection<string> keys,
         CancellationToken cancellationToken
-    ) => new(PresenceAccess.Allowed);
+    ) => new(caller.Defaults.CheckStatus(caller, Overrides.DecidesTopics));
 
     /// <inheritdoc/>
     public virtual ValueTask<PresenceAccess> MayShowAsync(
@@ -105,9 +106,36 @@ public class StandardPresenceAuthorizer : IPresenceAuthorizer
     public virtual ValueTask<IReadOnlyCollection<string>> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken) =>
         new(ClaimsPresenceAuthorizer.FindClaim(caller)?.HiddenKeys ?? []);
 
-    /// <summary>Not a constructor parameter, which every derived class would have to pass on. Without it, anonymous joins fail.</summary>
-    /// <param name="schemes">Null if the application has no authentication.</param>
-    internal void UseSchemes(IAuthenticationSchemeProvider? schemes) => (_schemes, _knowsSchemes) = (schemes, true);
+    private protected virtual PresenceAccess DefaultAccessTo(PresenceCaller caller, string topic) =>
+        caller.Defaults.CheckTopic(caller, topic, Overrides.DecidesTopics);
+
+    private protected bool ListsWhatItMayJoin(PresenceCaller caller) => Overrides is { Join: true, List: false } && !caller.IsForOtherRule;
+
+    private protected async ValueTask<PresenceAccess> AskJoinRuleAsync(PresenceCaller caller, string topic, CancellationToken token)
+    {
+        var key = caller.UserId ?? caller.ConnectionId;
+        var join = await MayJoinAsync(caller with { IsForOtherRule = true }, topic, key, token).ConfigureAwait(false);
+
+        // The override need not have called the base method.
+        return Overrides.Topic ? await RestrictAsync(join, caller, topic, token).ConfigureAwait(false) : join;
+    }
+
+    /// <summary>Like <see cref="RestrictAsync"/>. A join lets the caller read, so it must not bypass a rule for listing either.</summary>
+    private protected async ValueTask<PresenceAccess> RestrictJoinAsync(
+        PresenceAccess granted,
+        PresenceCaller caller,
+        string topic,
+        CancellationToken token
+    )
+    {
+        var join = await RestrictAsync(granted, caller, topic, token).ConfigureAwait(false);
+        if (join != PresenceAccess.Allowed || Overrides is not { List: true, Join: false } || caller.IsForOtherRule)
+            return join;
+
+        var list = await MayListAsync(caller with { IsForOtherRule = true }, topic, token).ConfigureAwait(false);
+        var mayOnlyPublish = list == PresenceAccess.WatchedKeysOnly || (caller.IsServerTracking && list != PresenceAccess.Allowed);
+        return mayOnlyPublish ? PresenceAccess.PublishOnly : list;
+    }
 
     /// <summary>Returns what both <paramref name="granted"/> and <see cref="MayAccessTopicAsync"/> allow.</summary>
     private protected async ValueTask<PresenceAccess> RestrictAsync(
@@ -122,22 +150,5 @@ public class StandardPresenceAuthorizer : IPresenceAuthorizer
 
         var access = await MayAccessTopicAsync(caller, topic, token).ConfigureAwait(false);
         return access == PresenceAccess.Allowed ? granted : access;
-    }
-
-    private async ValueTask<PresenceAccess> CheckKeyAsync(PresenceCaller caller, string key)
-    {
-        if (caller.UserId is { } id)
-        {
-            return id == key
-                ? PresenceAccess.Allowed
-                : PresenceAccess.Refused($"User {id} cannot join as {key}: the key must be the user id.");
-        }
-
-        if (caller.User?.Identities.Any(identity => identity.IsAuthenticated) == true)
-            return PresenceAccess.Refused(NoUserId);
-
-        // If the application has users, an anonymous client must not be able to join under one of their ids.
-        var mayHaveUsers = !_knowsSchemes || (_schemes is not null && (await _schemes.GetAllSchemesAsync().ConfigureAwait(false)).Any());
-        return mayHaveUsers ? Anonymous : PresenceAccess.Allowed;
     }
 }

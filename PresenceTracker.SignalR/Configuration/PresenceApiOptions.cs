@@ -4,11 +4,17 @@ namespace PresenceTracker.SignalR.Http;
 public sealed class PresenceApiOptions
 {
     /// <summary>
-    /// The API key that HTTP write requests must send as <c>Authorization: Bearer KEY</c>. If null, any caller that reaches the API can
-    /// write. For reads without the key, the <see cref="IPresenceAuthorizer"/> decides. A hub or socket requires the key only if you call
-    /// <c>RequirePresenceApiKey</c> on its endpoint.
+    /// The API key that your backends send as <c>Authorization: Bearer KEY</c>. It gives full access. Without it, callers get only what
+    /// clients get. A hub or socket requires the key only if you call <c>RequirePresenceApiKey</c> on its endpoint. If it is null outside
+    /// Development, the application does not start, unless its routes for backends require a named policy or a role.
     /// </summary>
     public string? ApiKey { get; set; }
+
+    /// <summary>
+    /// Whether every caller that reaches the API counts as a backend while <see cref="ApiKey"/> is null. Such a caller can read every
+    /// topic, act as any user and ban users, so set this only if your network or middleware keeps others out. Default: false.
+    /// </summary>
+    public bool AllowBackendsWithoutKey { get; set; }
 
     /// <summary>
     /// A second key that is accepted while you rotate <see cref="ApiKey"/>, which must also be set. Null or empty means none.

@@ -31,10 +31,12 @@ public sealed class PresenceHubOptions
     public bool AllowConcurrentHubCode { get; set; }
 
     /// <summary>
-    /// Whether clients without an authenticated user or the API key can use presence at all. If false, their joins, reads and messages are
-    /// rejected on every endpoint, including HTTP and Blazor, whatever the authorizer says. Default: true.
+    /// Whether clients without an authenticated user or the API key are admitted. Default: null, which admits them in an application with
+    /// neither authentication nor an API key, and elsewhere only if the authorizer does. True lets them read the topics of
+    /// <see cref="AllowTopics"/>, and be guests on Blazor pages. They can then also join those topics, unless the application has
+    /// authentication. False rejects them whatever the authorizer says, except in the topics of <see cref="AllowAnonymousReads"/>.
     /// </summary>
-    public bool AllowAnonymous { get; set; } = true;
+    public bool? AllowAnonymous { get; set; }
 
     /// <summary>
     /// Whether Phoenix and Supabase clients receive a message payload that is not a JSON object as <c>{"value": payload}</c>. Their
@@ -261,6 +263,51 @@ public sealed class PresenceHubOptions
     internal ProfileFields Profile { get; private set; } = new();
 
     internal RequiredMetas RequiredMetas { get; } = new();
+
+    internal string[] Topics { get; private set; } = [];
+
+    internal string[] PublicTopics { get; private set; } = [];
+
+    internal bool AllowsStatus { get; private set; }
+
+    /// <summary>
+    /// Names the topics that clients can join, read and send to on the built-in hub, the sockets and the HTTP API. All other topics are
+    /// then closed to them, and your authorizer can restrict the named ones further. A topic that your own hub method or Blazor page passes
+    /// need not be named. Repeated calls add up.
+    /// </summary>
+    /// <param name="patterns">
+    /// Each is a name, or a prefix that ends in <c>*</c>. <c>{sub}</c> stands for the user ID, as in <c>user:{sub}</c>. <c>*</c> alone does
+    /// not open the topics of <c>AddPresenceRooms</c> and <c>AddPresence&lt;THub&gt;</c>, or Supabase's private channels.
+    /// </param>
+    /// <exception cref="FormatException">A pattern is empty, or has a <c>*</c> before its end.</exception>
+    public PresenceHubOptions AllowTopics(params IEnumerable<string> patterns)
+    {
+        ArgumentNullException.ThrowIfNull(patterns);
+        Topics = [.. Topics, .. patterns.Select(TopicPattern.Checked)];
+        return this;
+    }
+
+    /// <summary>
+    /// Makes topics public: every caller, including an anonymous one, can list and count their users and receive their messages. The
+    /// authorizer is not asked about these reads. Joining and sending are not affected. Repeated calls add up.
+    /// </summary>
+    /// <inheritdoc cref="AllowTopics" path="/param|/exception"/>
+    public PresenceHubOptions AllowAnonymousReads(params IEnumerable<string> patterns)
+    {
+        ArgumentNullException.ThrowIfNull(patterns);
+        PublicTopics = [.. PublicTopics, .. patterns.Select(TopicPattern.Checked)];
+        return this;
+    }
+
+    /// <summary>
+    /// Lets every user see whether any other user is online, and when they were last seen. To show that only to some users, such as
+    /// friends, override <see cref="StandardPresenceAuthorizer.MayWatchAsync"/> instead.
+    /// </summary>
+    public PresenceHubOptions AllowStatus()
+    {
+        AllowsStatus = true;
+        return this;
+    }
 
     /// <summary>
     /// Rejects a join or update with <see cref="PresenceErrorCode.InvalidMeta"/> unless its meta deserializes as

@@ -36,6 +36,9 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
     /// <summary>Whether a ban in the tracker is the cause. An authorizer can use the same code for bans of its own.</summary>
     public bool IsTrackerBan { get; init; }
 
+    /// <summary>For the server's log: what the application can add to allow the request. Null unless a default rule rejected it.</summary>
+    public string? MissingRule { get; init; }
+
     /// <summary>The exceeded limit, for the fields of an HTTP response; null if the cause is not a limit.</summary>
     public LimitExceededException? Limit { get; init; }
 

@@ -28,11 +28,11 @@ internal static class ApiFilters
         return next(call);
     }
 
-    /// <summary>Requires the API key, if one is configured, before the request body is read.</summary>
-    public static ValueTask<object?> RequireApiKey(EndpointFilterInvocationContext call, EndpointFilterDelegate next) =>
-        new ApiRequest(call.HttpContext) is { Options.ApiKey: not null, HasApiKey: false }
-            ? new(Problems.Unauthorized(call.HttpContext.Response))
-            : next(call);
+    /// <summary>Requires the API key, or what stands in for it, before the request body is read.</summary>
+    public static async ValueTask<object?> RequireBackendAsync(EndpointFilterInvocationContext call, EndpointFilterDelegate next) =>
+        await new ApiRequest(call.HttpContext).MayUseBackendRoutesAsync().ConfigureAwait(false)
+            ? await next(call).ConfigureAwait(false)
+            : Problems.Unauthorized(call.HttpContext.Response);
 
     /// <summary>Applies bans and <c>AllowAnonymous</c> to routes that the authorizer does not decide.</summary>
     public static async ValueTask<object?> CheckCallerAsync(EndpointFilterInvocationContext call, EndpointFilterDelegate next)

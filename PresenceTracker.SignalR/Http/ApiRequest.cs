@@ -43,8 +43,8 @@ internal sealed class ApiRequest(HttpContext context)
     public Refusal? WaitingForPeers =>
         Tracker is { IsWaitingForPeers: true, WhyNotReady: { } reason } ? Refusal.NotReady with { Message = reason } : null;
 
-    /// <summary>Whether the caller has the API key. In an application without any access control, every caller is a backend.</summary>
-    private bool IsBackend => HasApiKey || (Options.ApiKey is null && !Policy.HasAuthorizer && Sessions.Options.AllowAnonymous);
+    /// <summary>A backend without the API key is exempt from the default rules, but not from the authorizer.</summary>
+    private Trust Trust => BackendAccess.TrustsCallers(context.RequestServices, context.GetEndpoint()) ? Trust.Backend : Trust.None;
 
     /// <summary>Called by ASP.NET Core for a handler's parameter of this type.</summary>
     public static ValueTask<ApiRequest?> BindAsync(HttpContext context) => new(new ApiRequest(context));
@@ -57,6 +57,16 @@ internal sealed class ApiRequest(HttpContext context)
         if (!credentials.IsBackend)
             SignOuts.RefusalOf(context)?.Throw();
     }
+
+    /// <summary>Development needs no API key, but an application with authentication admits no anonymous caller there either.</summary>
+    public async ValueTask<bool> MayUseBackendRoutesAsync() =>
+        Options.ApiKey is not null
+            ? HasApiKey
+            : Trust == Trust.Backend
+                || (
+                    BackendAccess.MayOmitKey(context.RequestServices, context.GetEndpoint())
+                    && !(Caller.IsAnonymous && await Policy.CanAuthenticateAsync().ConfigureAwait(false))
+                );
 
     /// <exception cref="PresenceRefusedException">The caller is banned everywhere or must sign in, or bans cannot be loaded.</exception>
     public async ValueTask CheckCallerAsync()
@@ -108,7 +118,8 @@ internal sealed class ApiRequest(HttpContext context)
 
     /// <summary>The rate limiter of the caller's messages.</summary>
     /// <returns>Null for a backend.</returns>
-    public MessageRateLimiter? FindRateLimiter() => IsBackend ? null : Sessions.Senders.LimiterOf(Caller, context);
+    public async ValueTask<MessageRateLimiter?> FindRateLimiterAsync() =>
+        await SendsAsBackendAsync().ConfigureAwait(false) ? null : Sessions.Senders.LimiterOf(Caller, context);
 
     /// <returns>
     /// The message to publish. A backend's is unchanged. Any other is stamped, and its sender is the user's id if in the topic, or null.
@@ -117,15 +128,18 @@ internal sealed class ApiRequest(HttpContext context)
     public async Task<TopicMessage> CheckSendAsync(TopicMessage sent)
     {
         CheckToken(context);
-        if (IsBackend)
+        if (await SendsAsBackendAsync().ConfigureAwait(false))
             return sent;
 
-        var key = Caller.UserId is { } user && Tracker.ListsOf(user, sent.Topic).Count > 0 ? user : null;
+        var present = Caller.UserId is { } user && Tracker.ListsOf(user, sent.Topic).Count > 0 ? user : null;
         var stamp = MessageStamp.For(Policy);
         return (await InSessionAsync(reads: false, CheckAsync, outlivesCaller: stamp is not null).ConfigureAwait(false)).Result;
 
         async Task<TopicMessage> CheckAsync(Requester requester, CancellationToken token)
         {
+            // As on a hub, a presence that the server has added counts only if the user could also have joined.
+            var join = present is null ? null : await Policy.CheckJoinAsync(requester, sent.Topic, present, token).ConfigureAwait(false);
+            var key = join is null or { Scope: GrantScope.PublishOnly } ? present : null;
             (await Policy.CheckSendAsync(requester, sent.Topic, key, sent.Name, token).ConfigureAwait(false))?.Throw();
             if (sent.Sender is not null && sent.Sender != key)
                 throw new PresenceRefusedException("Setting the query parameter 'sender' requires the API key.");
@@ -193,7 +207,7 @@ internal sealed class ApiRequest(HttpContext context)
 
         // A backend has no user id and no topics to recheck, so bans and reauthorization do not affect its stream.
         var caller = isBackend ? new PresenceCaller(context.Connection.Id, null, null) : Caller;
-        var client = new StreamClient(this, caller, credentials with { HasApiKey = isBackend });
+        var client = new StreamClient(this, caller, credentials with { HasApiKey = isBackend }) { Trust = Trust };
         context.Response.RegisterForDispose(client.Session);
         client.Session.Start();
         return client;
@@ -209,12 +223,22 @@ internal sealed class ApiRequest(HttpContext context)
     )
     {
         var credentials = new Credentials { SignInId = CookieSignIn.Of(context)?.Id };
-        using var session = new StreamClient(this, Caller, credentials) { Aborted = outlivesCaller ? default : Aborted }.Session;
+        using var session = new StreamClient(this, Caller, credentials) { Aborted = outlivesCaller ? default : Aborted, Trust = Trust }.Session;
         session.Identify();
         var request = new RequestCall(Topic: null, async (_, token) => await check(session.Requester, token).ConfigureAwait(false), reads);
         var result = (T)(await session.CallAsync(new(SlotKind.Requests), request).ConfigureAwait(false))!;
         return (result, reads ? session.HiddenKeys.Current : HiddenKeys.None);
     }
+
+    /// <summary>Whether the caller can send as any user. Without an API key, that needs an application with no rules for users.</summary>
+    private async ValueTask<bool> SendsAsBackendAsync() =>
+        HasApiKey
+        || (
+            !Policy.HasAuthorizer
+            && Sessions.Options.AllowAnonymous != false
+            && await MayUseBackendRoutesAsync().ConfigureAwait(false)
+            && (Trust == Trust.Backend || !await Policy.CanAuthenticateAsync().ConfigureAwait(false))
+        );
 
     private static Requester RequesterOf(PresenceCaller caller) =>
         new(caller, HasApiKey: false, caller.UserId is null ? [] : [caller.UserId]);

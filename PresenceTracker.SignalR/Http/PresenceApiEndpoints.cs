@@ -14,15 +14,17 @@ public static class PresenceApiEndpoints
     /// Maps the routes below <c>/api</c>: topics, presences, keys, events, bans, last-seen, connections and nodes.
     /// Requires <see cref="Microsoft.Extensions.DependencyInjection.PresenceApiServiceCollectionExtensions.AddPresenceApi"/>.
     /// </summary>
-    /// <remarks>It also works in a route group and under a path base.</remarks>
+    /// <remarks>
+    /// Outside Development, it needs <see cref="PresenceApiOptions.ApiKey"/> or a named policy. It also works in a route group and under a
+    /// path base.
+    /// </remarks>
     /// <returns>The group of endpoints, to which you can add conventions such as authorization.</returns>
     /// <exception cref="InvalidOperationException"><c>AddPresenceApi</c> or <c>AddPresenceTracker</c> has not been called.</exception>
     public static RouteGroupBuilder MapPresenceApi(this IEndpointRouteBuilder endpoints)
     {
         endpoints.Require<EventStreamSlots>("AddPresenceApi()");
         endpoints.Require<Tracker>("AddPresenceTracker()");
-        AuthorizerNotice.EndpointMapped(endpoints.ServiceProvider);
-        UserIdNotice.EndpointMapped(endpoints.ServiceProvider);
+        PresenceEndpoints.Of(endpoints.ServiceProvider).HasUsersOutsideHubs = true;
         var group = endpoints
             .MapGroup("/api")
             .AddEndpointFilter(ApiFilters.ReportProblemsAsync)
@@ -36,7 +38,8 @@ public static class PresenceApiEndpoints
         CookieOrigins.Guard(api);
         MapClientRoutes(UnknownInputFilter.AddTo(api.MapGroup("")));
         var withKey = api.MapGroup("")
-            .AddEndpointFilter(ApiFilters.RequireApiKey)
+            .WithMetadata(new BackendEndpoint())
+            .AddEndpointFilter(ApiFilters.RequireBackendAsync)
             .AddEndpointFilter(ApiFilters.RejectWhileWaitingForPeers)
             .AddEndpointFilter(ApiFilters.CheckCallerAsync);
         MapBackendRoutes(UnknownInputFilter.AddTo(withKey).ProducesProblem(StatusCodes.Status401Unauthorized));
@@ -69,7 +72,7 @@ public static class PresenceApiEndpoints
         return api;
     }
 
-    /// <summary>Maps the routes that a user can call without the API key, if the access policy allows it.</summary>
+    /// <summary>Maps the routes that each decide for themselves whether they need the API key.</summary>
     private static void MapClientRoutes(RouteGroupBuilder api)
     {
         api.MapGet("topics/{topic}/presences", TopicEndpoints.ListAsync)
@@ -112,12 +115,14 @@ public static class PresenceApiEndpoints
             .ProducesProblem(StatusCodes.Status413PayloadTooLarge)
             .ProducesProblem(StatusCodes.Status429TooManyRequests);
         api.MapGet("nodes", NodeEndpoints.GetAsync)
+            .AddEndpointFilter(ApiFilters.RequireBackendAsync)
             .AddEndpointFilter(ApiFilters.CheckCallerAsync)
+            .ProducesProblem(StatusCodes.Status401Unauthorized)
             .WithName("ListNodes")
             .WithSummary("Lists the nodes that this node knows, starting with itself.");
     }
 
-    /// <summary>Maps the routes that require the API key, if one is configured.</summary>
+    /// <summary>Maps the routes that only backends can call.</summary>
     private static void MapBackendRoutes(RouteGroupBuilder api)
     {
         api.MapGet("topics", TopicListEndpoint.GetAsync)

@@ -27,8 +27,7 @@ public static class PresenceApiServiceCollectionExtensions
         services.TryAddSingleton<EventStreamSlots>();
         SessionRegistry.AddTo(services);
         DrainService.AddTo(services);
-        services.TryAddSingleton<AuthorizerNotice>();
-        services.AddHostedService<ApiKeyNotice>();
+        services.Configure<PresenceEndpoints>(endpoints => endpoints.HasApiServices = true);
         services.AddHostedService<RuntimeNotice>();
         ConnectionAuthentication.AddTo(services);
         services
@@ -38,7 +37,7 @@ public static class PresenceApiServiceCollectionExtensions
             .PostConfigure(options => (options.ApiKey, options.PreviousApiKey) = (options.ApiKey?.Trim(), options.PreviousApiKey?.Trim()))
             .Validate(
                 options => options.ApiKey is null || !string.IsNullOrWhiteSpace(options.ApiKey),
-                $"{nameof(PresenceApiOptions.ApiKey)} must not be empty. Set a key, or null to allow writes without one"
+                $"{nameof(PresenceApiOptions.ApiKey)} must not be empty. Check that its secret is deployed"
             )
             .Validate(
                 options => options.ApiKey is not null || string.IsNullOrEmpty(options.PreviousApiKey),

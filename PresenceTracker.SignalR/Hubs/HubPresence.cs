@@ -17,6 +17,8 @@ namespace PresenceTracker.SignalR.Hubs;
 /// <remarks>
 /// <para>A client that joins or watches a topic receives <c>presence_state(topic, state)</c> and then <c>presence_diff(topic, diff)</c> for
 /// every later change, once and in order. Your hub does not need to send anything, or to handle disconnects.</para>
+/// <para>A topic that you pass needs no <see cref="PresenceHubOptions.AllowTopics"/>, so check one that comes from the client. The
+/// authorizer and bans apply.</para>
 /// <para>SignalR's JSON and MessagePack protocols are supported. With another protocol, such as Newtonsoft's, a connection can only
 /// track, update and leave.</para>
 /// <para>A slow client's diffs collapse into one. SignalR closes a connection that accepts no data for <c>TransportSendTimeout</c>, which
@@ -101,8 +103,7 @@ public sealed class HubPresence
         CallAsync(connection, (topic, null), () => OfAnyProtocol(connection).LeaveAsync(topic, CallOrigin.Application));
 
     /// <summary>Returns the topic's list in the format of <c>presence_state</c>. The connection does not need to have joined.</summary>
-    public Task<object> ListAsync(HubCallerContext connection, string topic) =>
-        CallAsync(connection, (topic, null), async () => (object)await Of(connection).ListAsync(topic).ConfigureAwait(false));
+    public Task<object> ListAsync(HubCallerContext connection, string topic) => ListAsync(connection, topic, CallOrigin.Application);
 
     /// <summary>
     /// Subscribes to a friends list. Sends <c>keys_state(keys)</c> with the keys that are online in any topic, and then
@@ -134,14 +135,14 @@ public sealed class HubPresence
     /// <param name="name">The message's name, such as <c>typing</c>.</param>
     /// <param name="payload">Any value that can be serialized to JSON.</param>
     public Task SendAsync<TPayload>(HubCallerContext connection, string topic, string name, TPayload payload) =>
-        CallAsync(connection, (topic, null), () => Of(connection).SendAsync(topic, name, payload));
+        CallAsync(connection, (topic, null), () => Of(connection).SendAsync(topic, name, payload, CallOrigin.Application));
 
     /// <summary>
     /// Sends the client every later message of the topic, as <c>presence_message(topic, {name, payload, sender, id})</c>. The connection
     /// does not need to have joined.
     /// </summary>
     public Task ListenAsync(HubCallerContext connection, string topic) =>
-        CallAsync(connection, (topic, null), () => Of(connection).ListenAsync(topic, Connections.Of(connection)));
+        CallAsync(connection, (topic, null), () => Of(connection).ListenAsync(topic, Connections.Of(connection), CallOrigin.Application));
 
     /// <summary>Stops sending the topic's messages to the connection.</summary>
     public Task UnlistenAsync(HubCallerContext connection, string topic) =>
@@ -179,11 +180,12 @@ public sealed class HubPresence
     /// <param name="id">The name of the view on this connection: 1 to 64 characters.</param>
     /// <param name="query">The sort field, the group field and the culture default to those of <see cref="PresenceHubOptions"/>.</param>
     public Task WatchViewAsync(HubCallerContext connection, string id, ViewQuery query) =>
-        CallAsync(connection, (query?.Topic, null), () => Of(connection).Views.WatchAsync(id, query!));
+        CallAsync(connection, (query?.Topic, null), () => Of(connection).Views.WatchAsync(id, query!, CallOrigin.Application));
 
     /// <inheritdoc cref="WatchViewAsync(HubCallerContext, string, ViewQuery)" path="/summary"/>
     /// <param name="id">The name of the view on this connection: 1 to 64 characters.</param>
-    /// <param name="query">A client's query: <c>{topic, keys}</c>, <c>{topic, offset, limit}</c> or <c>{topics}</c>.</param>
+    /// <param name="query">A client's query: <c>{topic, keys}</c>, <c>{topic, offset, limit}</c> or <c>{topics}</c>.
+    /// The client has chosen its topics, so <see cref="PresenceHubOptions.AllowTopics"/> or the authorizer must allow them.</param>
     /// <remarks>Rejects a search, prefix, group, anchor or preview. To accept them, pass <c>allowExtendedQueries</c>.</remarks>
     public Task WatchViewAsync(HubCallerContext connection, string id, JsonElement query) =>
         WatchViewAsync(connection, id, query, allowExtendedQueries: false);
@@ -222,6 +224,9 @@ public sealed class HubPresence
         CallAsync(connection, (topic, null), () =>
             Of(connection).JoinAsync(new(topic, Key: null, Meta.Empty, FeedKind.Members) { Origin = origin })
         );
+
+    internal Task<object> ListAsync(HubCallerContext connection, string topic, CallOrigin origin) =>
+        CallAsync(connection, (topic, null), async () => (object)await Of(connection).ListAsync(topic, origin).ConfigureAwait(false));
 
     internal Task CallAsync(HubCallerContext connection, (string? Topic, string? Key) subject, Func<Task> call) =>
         CallAsync(connection, subject, async () =>

@@ -16,6 +16,7 @@ namespace PresenceTracker.SignalR.Hubs;
 // A new method needs a row in PresenceMethods.
 // CallAsync records a failed call under the given topic and key, and throws a rejection as a HubException, whose text reaches the client.
 [ConnectionEndpoint]
+[ClientEndpoint]
 public class PresenceHub(HubPresence presence) : Hub
 {
     // The caller's state. Unlike Of(Context), it accepts any hub protocol, so it is only for calls that send the client no presence data.
@@ -66,8 +67,8 @@ public class PresenceHub(HubPresence presence) : Hub
     /// <inheritdoc cref="HubPresence.LeaveAsync"/>
     public virtual Task Leave(string topic) => presence.CallAsync(Context, (topic, null), () => Client.Presences.LeaveAsync(topic));
 
-    /// <inheritdoc cref="HubPresence.ListAsync"/>
-    public virtual Task<object> List(string topic) => presence.ListAsync(Context, topic);
+    /// <inheritdoc cref="HubPresence.ListAsync(HubCallerContext, string)"/>
+    public virtual Task<object> List(string topic) => presence.ListAsync(Context, topic, CallOrigin.Client);
 
     /// <inheritdoc cref="HubPresence.SubscribeKeysAsync"/>
     public virtual Task SubscribeKeys(IReadOnlyList<string> keys) => presence.SubscribeKeysAsync(Context, keys);
@@ -103,10 +104,12 @@ public class PresenceHub(HubPresence presence) : Hub
         presence.SecondsSinceSeenAsync(Context, keys);
 
     /// <inheritdoc cref="HubPresence.SendAsync"/>
-    public virtual Task SendToTopic(string topic, string name, JsonElement payload) => presence.SendAsync(Context, topic, name, payload);
+    public virtual Task SendToTopic(string topic, string name, JsonElement payload) =>
+        presence.CallAsync(Context, (topic, null), () => presence.Of(Context).SendAsync(topic, name, payload));
 
     /// <inheritdoc cref="HubPresence.ListenAsync"/>
-    public virtual Task ListenToTopic(string topic) => presence.ListenAsync(Context, topic);
+    public virtual Task ListenToTopic(string topic) =>
+        presence.CallAsync(Context, (topic, null), () => presence.Of(Context).ListenAsync(topic, presence.Connections.Of(Context)));
 
     /// <inheritdoc cref="HubPresence.UnlistenAsync"/>
     public virtual Task UnlistenToTopic(string topic) => presence.UnlistenAsync(Context, topic);

@@ -56,7 +56,7 @@ public static class PresenceHubEndpointRouteBuilderExtensions
     }
 
     /// <summary>
-    /// Requires <see cref="PresenceApiOptions.ApiKey"/>, if it is set, to connect. Clients send it as <c>Authorization: Bearer KEY</c>, as
+    /// Requires <see cref="PresenceApiOptions.ApiKey"/> to connect. Clients send it as <c>Authorization: Bearer KEY</c>, as
     /// <c>access_token</c> or <c>apikey</c> in the query, or as the <c>authToken</c> of phoenix.js.
     /// </summary>
     /// <remarks>Use it for endpoints whose clients are backends. Identify users with your application's authentication instead.</remarks>
@@ -64,13 +64,14 @@ public static class PresenceHubEndpointRouteBuilderExtensions
         where TBuilder : IEndpointConventionBuilder
     {
         hub.Add(ApiKeyGuard.AddTo);
-        return hub;
+        return hub.WithMetadata(new BackendEndpoint());
     }
 
     private static Task CheckApiKeyAsync(HttpContext context, RequestDelegate next)
     {
         var options = context.RequestServices.GetRequiredService<IOptions<PresenceApiOptions>>().Value;
-        if (options.ApiKey is null || ApiKey.IsInRequest(context.Request, options))
+        var mayOmitKey = options.ApiKey is null && BackendAccess.MayOmitKey(context.RequestServices, context.GetEndpoint());
+        if (mayOmitKey || ApiKey.IsInRequest(context.Request, options))
         {
             return next(context);
         }

@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.SignalR;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using PresenceTracker;
 using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Http;
@@ -32,7 +31,6 @@ public static class PresenceSignalRServerBuilderExtensions
         builder.Services.AddHostedService<RuntimeNotice>();
         ScriptCaching.AddTo(builder.Services);
         PresenceUserIdProvider.AddTo(builder.Services);
-        builder.Services.TryAddSingleton<AuthorizerNotice>();
         builder.Services.AddHostedService<ClientTimeoutNotice>();
         builder.Services.AddSingleton<HubConnections>();
         builder.Services.AddSingleton(services => new HubPresence(services.GetRequiredService<HubConnections>()));

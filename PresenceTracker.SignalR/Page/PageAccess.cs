@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Authorization;
-using Microsoft.AspNetCore.Authorization.Infrastructure;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Http;
@@ -24,7 +23,7 @@ internal sealed partial class PageAccess(IOptions<PresenceApiOptions> options, I
     {
         var http = context.HttpContext;
         var metadata = http.GetEndpoint()!.Metadata;
-        if (ApiKey.IsInHeader(http.Request, options.Value) || RequiresRoleOrPolicy(metadata))
+        if (ApiKey.IsInHeader(http.Request, options.Value) || BackendAccess.RequiresRoleOrPolicy(http.GetEndpoint()))
             return await next(context).ConfigureAwait(false);
 
         var request = new ApiRequest(http);
@@ -33,7 +32,11 @@ internal sealed partial class PageAccess(IOptions<PresenceApiOptions> options, I
             return Problems.Unauthorized(http.Response);
 
         // With neither an API key nor authentication, as on a development machine, operators cannot be identified, so the page is open.
-        if (caller.IsAnonymous && !await request.Policy.CanAuthenticateAsync().ConfigureAwait(false))
+        if (
+            caller.IsAnonymous
+            && !await request.Policy.CanAuthenticateAsync().ConfigureAwait(false)
+            && await request.MayUseBackendRoutesAsync().ConfigureAwait(false)
+        )
         {
             request.Policy.CheckRules(caller, topic: null, key: null)?.Throw();
             return await next(context).ConfigureAwait(false);
@@ -47,17 +50,6 @@ internal sealed partial class PageAccess(IOptions<PresenceApiOptions> options, I
             LogNoOperators(HowToFix);
         return NoOperator.ToProblem(http.Response);
     }
-
-    // The authorization middleware has already enforced whatever the endpoint requires.
-    private static bool RequiresRoleOrPolicy(EndpointMetadataCollection metadata) =>
-        metadata.GetMetadata<IAllowAnonymous>() is null
-        && (
-            metadata.GetOrderedMetadata<IAuthorizeData>().Any(data => !string.IsNullOrWhiteSpace(data.Policy + data.Roles))
-            || metadata
-                .GetOrderedMetadata<AuthorizationPolicy>()
-                .SelectMany(policy => policy.Requirements)
-                .Any(requirement => requirement is not DenyAnonymousAuthorizationRequirement)
-        );
 
     [LoggerMessage(
         3301,

@@ -16,8 +16,8 @@ public static class PresencePageEndpoints
     /// </summary>
     /// <remarks>
     /// Operators need <see cref="PresenceApiOptions.ApiKey"/>, or must satisfy a policy or role that you require, as in
-    /// <c>MapPresencePage().RequireAuthorization("operators")</c>. Being authenticated is not enough. In an application with neither an API
-    /// key nor authentication, the page is open to any caller.
+    /// <c>MapPresencePage().RequireAuthorization("operators")</c>. Being authenticated is not enough. Outside Development, an application
+    /// with neither does not start.
     /// </remarks>
     /// <returns>The group of the page and its data endpoints.</returns>
     /// <exception cref="InvalidOperationException"><c>AddPresenceApi</c> or <c>AddPresenceTracker</c> has not been called.</exception>
@@ -32,7 +32,7 @@ public static class PresencePageEndpoints
 
         var access = ActivatorUtilities.CreateInstance<PageAccess>(endpoints.ServiceProvider);
         var data = page.MapGroup("/data")
-            .WithMetadata(ApiRequest.AdminPageMetadata)
+            .WithMetadata(ApiRequest.AdminPageMetadata, new BackendEndpoint())
             .AddEndpointFilter(ApiFilters.ReportProblemsAsync)
             .AddEndpointFilter(ApiFilters.RejectExpiredToken)
             .AddEndpointFilter(access);

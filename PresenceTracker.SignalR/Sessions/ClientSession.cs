@@ -60,7 +60,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
 
     public SendBudget Budget => Registry.Budget;
 
-    public Requester Requester => new(Client.Caller, Client.Credentials.HasApiKey, Driver.Core.UserIds);
+    public Requester Requester => new(Client.Caller, Client.Credentials.HasApiKey, Driver.Core.UserIds) { Trust = Client.Trust };
 
     public Refusal? CloseReason => Driver.Core.CloseReason;
 

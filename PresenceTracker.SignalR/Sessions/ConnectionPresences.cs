@@ -85,6 +85,7 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
         {
             Key = key,
             IsServerTracked = true,
+            IsNamedByServer = true,
             List = list,
             ReportEnded = static _ => Task.CompletedTask,
         };
@@ -102,7 +103,7 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
 
     public Task LeaveAsync(string topic, CallOrigin origin = CallOrigin.Client) => CallAsync(topic, new LeaveCall { Origin = origin });
 
-    public Task<PresencePayload> ListAsync(string topic) => ReadAsync(topic, async view =>
+    public Task<PresencePayload> ListAsync(string topic, CallOrigin origin = CallOrigin.Client) => ReadAsync(topic, origin, async view =>
         {
             var fields = await feeds.Enricher.FetchAsync(topic, view.Keys).ConfigureAwait(false);
             var extras = Client.WantsJoinTimes ? MetaExtras.Since : MetaExtras.None;
@@ -113,15 +114,17 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
 
     /// <summary>Reads the topic once, if the client may list it.</summary>
     /// <param name="read">Receives the topic without the client's hidden keys. It can run more than once.</param>
-    public async Task<T> ReadAsync<T>(string topic, Func<TopicView, Task<T>> read)
+    public async Task<T> ReadAsync<T>(string topic, CallOrigin origin, Func<TopicView, Task<T>> read)
     {
         Session.Limits.TakeCall();
         return (T)(await CallAsync(topic, new RequestCall(topic, AuthorizeAsync, Reads: true, ReadVisibleAsync)).ConfigureAwait(false))!;
 
-        async Task<object?> AuthorizeAsync(Grant? _, CancellationToken token) =>
-            await Session.Policy.CheckListAsync(Session.Requester, topic, token).ConfigureAwait(false) is { } refusal
-                ? throw refusal.ToException()
-                : null;
+        async Task<object?> AuthorizeAsync(Grant? _, CancellationToken token)
+        {
+            var requester = Session.Requester.WithTopicFromServer(origin == CallOrigin.Application);
+            (await Session.Policy.CheckListAsync(requester, topic, token).ConfigureAwait(false))?.Throw();
+            return null;
+        }
 
         async Task<object?> ReadVisibleAsync(CancellationToken token)
         {
@@ -131,11 +134,12 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
     }
 
     // Serialized here and not by the tracker, because the rate limit needs the size first.
-    public async Task SendAsync<TPayload>(string topic, string name, TPayload payload)
+    public async Task SendAsync<TPayload>(string topic, string name, TPayload payload, CallOrigin origin = CallOrigin.Client)
     {
         try
         {
-            await new MessageSend(Session, topic, name, Tracker.SerializePayload(payload)).RunAsync().ConfigureAwait(false);
+            var json = Tracker.SerializePayload(payload);
+            await new MessageSend(Session, topic, name, json) { IsNamedByServer = origin == CallOrigin.Application }.RunAsync().ConfigureAwait(false);
         }
         finally
         {
@@ -143,13 +147,13 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
         }
     }
 
-    public async Task ListenAsync(string topic, IMessageSink sink)
+    public async Task ListenAsync(string topic, IMessageSink sink, CallOrigin origin = CallOrigin.Client)
     {
         Validate(topic, key: null, Meta.Empty);
         var source = new FeedSource(
             (_, _) => Task.FromResult<ITopicFollower>(Session.Registry.Messages.Add(topic, Session.Outbox, Session.HiddenKeys, sink))
         );
-        var grant = (Grant)(await CallAsync(topic, new ListenCall(source)).ConfigureAwait(false))!;
+        var grant = (Grant)(await CallAsync(topic, new ListenCall(source) { Origin = origin }).ConfigureAwait(false))!;
         await ((MessageListener)grant.Messages!).Ready.WaitAsync(Client.Aborted).ConfigureAwait(false);
     }
 

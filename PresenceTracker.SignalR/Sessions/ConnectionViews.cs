@@ -12,7 +12,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
 
     /// <summary>Opens a view, or replaces its query.</summary>
     /// <exception cref="PresenceException">The query was rejected. The previous view stays in place.</exception>
-    public Task WatchAsync(string id, ViewQuery query)
+    public Task WatchAsync(string id, ViewQuery query, CallOrigin origin = CallOrigin.Client)
     {
         ArgumentNullException.ThrowIfNull(id);
         ArgumentNullException.ThrowIfNull(query);
@@ -25,7 +25,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
         session.Limits.TakeCountedTopics(query.Topics.Length);
         var source = new FeedSource((attempt, token) => OpenAsync(id, query, attempt.Answer, token))
         {
-            Authorize = (attempt, token) => AuthorizeAsync(query, attempt, token),
+            Authorize = (attempt, token) => AuthorizeAsync(query, origin, attempt, token),
             Query = query,
             Topics = query.Topics,
         };
@@ -38,15 +38,16 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
         session.CallAsync(new(SlotKind.View, id ?? throw new ArgumentNullException(nameof(id))), new UnsubscribeCall());
 
     // Returns the topics or keys that the view must omit, or throws if all of it is denied. A null Topic means counts of many topics.
-    private async Task<AuthorizerAnswer> AuthorizeAsync(ViewQuery query, Attempt attempt, CancellationToken token)
+    private async Task<AuthorizerAnswer> AuthorizeAsync(ViewQuery query, CallOrigin origin, Attempt attempt, CancellationToken token)
     {
+        var requester = session.Requester.WithTopicFromServer(origin == CallOrigin.Application);
         if (query.Topic is null)
             return new()
             {
-                Omitted = await session.Policy.FindUnlistableAsync(session.Requester, query.Topics, token).ConfigureAwait(false),
+                Omitted = await session.Policy.FindUnlistableAsync(requester, query.Topics, token).ConfigureAwait(false),
             };
 
-        if (await session.Policy.CheckListAsync(session.Requester, query.Topic, token).ConfigureAwait(false) is not { } refusal)
+        if (await session.Policy.CheckListAsync(requester, query.Topic, token).ConfigureAwait(false) is not { } refusal)
             return AuthorizerAnswer.Empty;
 
         // A client that may not list the topic may still be allowed to watch single keys. Ask the authorizer which of them to omit.

@@ -8,6 +8,9 @@ internal interface ISessionClient
     /// <summary>The current identity. The session reads it for every check.</summary>
     PresenceCaller Caller { get; }
 
+    /// <summary>Applies to all of its requests.</summary>
+    Trust Trust => Trust.None;
+
     /// <summary>The current credentials. Call <see cref="ClientSession.Identify"/> after they change.</summary>
     Credentials Credentials => default;
 

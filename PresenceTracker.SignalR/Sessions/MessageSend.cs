@@ -18,9 +18,15 @@ internal sealed class MessageSend(
     MessageListener? except = null
 )
 {
-    private readonly MessageStamp? _stamp = MessageStamp.For(session.Policy.ForMessages);
+    private readonly MessageStamp? _stamp = MessageStamp.For(session.Policy);
 
-    private AccessPolicy Policy => session.Policy.ForMessages;
+    // Remembered for the check after a disconnect, when the subscription is gone.
+    private bool _wasJoinedByServer;
+
+    /// <summary>Whether a method of the application's hub has named the topic.</summary>
+    public bool IsNamedByServer { get; init; }
+
+    private AccessPolicy Policy => session.Policy;
 
     // The session runs AuthorizeAsync, starts PublishAsync in call order, and returns its task unawaited, so as not to block the next call.
     public async Task RunAsync()
@@ -52,15 +58,15 @@ internal sealed class MessageSend(
     /// <returns>The message; null if it is withheld because its sender is invisible (appears offline).</returns>
     private async Task<object?> AuthorizeAsync(Grant? grant, string? fallback, CancellationToken token)
     {
-        // A presence counts even if the client's newer connection has taken it over. Its key needs no new check if the client's own join
-        // passed this same policy. The policies differ where the application chooses the topics, so that only messages ask the authorizer.
+        // A presence counts even if the client's newer connection has taken it over. Its key needs no new check if the client has joined.
         var presence =
             grant is not null && (session.Registry.IsListed(grant.Spec) || session.Logins.IsTakenOver(grant.Spec)) ? grant : null;
-        var key =
-            presence is { Spec.HasClientJoined: true } && Policy == session.Policy
-                ? presence.Spec.Key
-                : await FindKeyAsync(presence?.Spec.Key ?? fallback, token).ConfigureAwait(false);
-        (await Policy.CheckSendAsync(session.Requester, topic, key, name, token).ConfigureAwait(false))?.Throw();
+        _wasJoinedByServer |= presence is { Spec: { HasClientJoined: true, IsNamedByServer: true } };
+        var requester = session.Requester.WithTopicFromServer(IsNamedByServer || _wasJoinedByServer);
+        var key = presence is { Spec.HasClientJoined: true }
+            ? presence.Spec.Key
+            : await FindKeyAsync(requester, presence?.Spec.Key ?? fallback, token).ConfigureAwait(false);
+        (await Policy.CheckSendAsync(requester, topic, key, name, token).ConfigureAwait(false))?.Throw();
         Bans.Check(session.Tracker, topic, key);
 
         if (key is not null && session.Registry.Messages.RevealsSender(name))
@@ -76,11 +82,11 @@ internal sealed class MessageSend(
         return _stamp is null ? message : await _stamp.ApplyAsync(session.Requester, message, token).ConfigureAwait(false);
     }
 
-    private async ValueTask<string?> FindKeyAsync(string? preferred, CancellationToken token)
+    private async ValueTask<string?> FindKeyAsync(Requester requester, string? preferred, CancellationToken token)
     {
         foreach (var key in preferred is null ? [] : new[] { preferred, session.Client.Caller.UserId ?? preferred }.Distinct())
         {
-            var refusal = await Policy.CheckJoinAsync(session.Requester, topic, key, token).ConfigureAwait(false);
+            var refusal = await Policy.CheckJoinAsync(requester, topic, key, token).ConfigureAwait(false);
             if (refusal is null or { Scope: GrantScope.PublishOnly })
                 return key;
         }

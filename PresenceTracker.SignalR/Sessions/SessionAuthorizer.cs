@@ -87,8 +87,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
     private async ValueTask<AuthorizerAnswer> CheckRightsAsync(Attempt attempt, CancellationToken token)
     {
         var (spec, checks, answer) = (attempt.Change.Next!, attempt.Change.Checks, attempt.Answer);
-        var policy = spec.Messages is null ? session.Policy : session.Policy.ForMessages;
-        var (requester, topic) = (session.Requester, spec.Topic!);
+        var (policy, requester, topic) = (session.Policy, session.Requester.WithTopicFromServer(spec.IsNamedByServer), spec.Topic!);
         if (spec.List is { Authorize: not null } source)
             return await SearchAsync(end => source.Authorize(attempt, end), token).ConfigureAwait(false);
 

@@ -24,7 +24,7 @@ internal sealed class SessionExpiry(ClientSession session)
     private ITimer? _timer;
 
     private bool MustAuthenticate =>
-        !session.Registry.Options.AllowAnonymous
+        session.Registry.Options.AllowAnonymous == false
         && session is { Kind: ClientKind.Socket or ClientKind.LongPoll, Requester: { UserIds: [], IsAnonymous: true, HasApiKey: false } };
 
     // Other clients reconnect with the renewed cookie, which also gives them its claims.

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
@@ -118,7 +119,9 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         services.TryAddSingleton<SignOuts>();
         services.TryAddSingleton<ProfileWriter>();
         services.AddHostedService<UserInspector.Starter>().TryAddSingleton<UserInspector>();
-        services.TryAddSingleton<IPresenceAuthorizer, UserIdAuthorizer>();
+        services.TryAddSingleton<IPresenceAuthorizer, StandardPresenceAuthorizer>();
+        services.TryAddSingleton(DefaultRules.Create);
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, AccessStartupCheck>());
         CallbackLifetimes.AddTo(services);
         services.TryAddSingleton(provider =>
             ActivatorUtilities.CreateInstance<AccessPolicy>(provider, ApplicationAuthorizer.Resolve(provider))

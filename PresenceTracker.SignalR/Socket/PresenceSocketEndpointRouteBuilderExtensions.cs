@@ -29,7 +29,6 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
     /// </summary>
     /// <remarks>
     /// <para>A cookie opens a connection only from the application's origin, or from one that its CORS policy allows.</para>
-    /// <para>The user id comes from <see cref="PresenceHubOptions.UseUserId"/>. An <c>IUserIdProvider</c> only applies to hubs.</para>
     /// </remarks>
     /// <param name="pattern">If it ends with <c>/websocket</c>, long polling is also mapped, at <c>/longpoll</c> next to it.</param>
     /// <exception cref="InvalidOperationException"><c>AddSignalR().AddPresence()</c> has not been called.</exception>
@@ -38,7 +37,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
         RequireServices(endpoints);
 
         // One group, so that conventions such as authorization apply to both WebSockets and long polling.
-        var group = endpoints.MapGroup("").WithMetadata(new ConnectionEndpointAttribute());
+        var group = endpoints.MapGroup("").WithMetadata(new ConnectionEndpointAttribute(), new ClientEndpointAttribute());
         var accept = PresenceWebSocketFeature.Wrap(AcceptAsync, endpoints.ServiceProvider, LimitedWebSocket.LiftAfterMax);
 
         // Map all HTTP methods: over HTTP/2, which browsers use with TLS, a WebSocket starts with CONNECT instead of GET.
@@ -70,7 +69,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
     )
     {
         RequireServices(endpoints);
-        var group = endpoints.MapGroup(pattern).ExcludeFromDescription();
+        var group = endpoints.MapGroup(pattern).WithMetadata(new ClientEndpointAttribute()).ExcludeFromDescription();
         group.MapPost("", BroadcastEndpoint.SendBatchAsync).WithDisplayName("Presence broadcasts");
         group.MapPost("{topic}/events/{event}", BroadcastEndpoint.SendOneAsync).WithDisplayName("Presence broadcast");
         return CookieOrigins.Guard(group);
@@ -80,8 +79,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
     {
         endpoints.Require<TopicFeeds>("AddSignalR().AddPresence()", caller);
         endpoints.Require<Tracker>("AddSignalR().AddPresence()", caller);
-        AuthorizerNotice.EndpointMapped(endpoints.ServiceProvider);
-        UserIdNotice.EndpointMapped(endpoints.ServiceProvider);
+        PresenceEndpoints.Of(endpoints.ServiceProvider).HasUsersOutsideHubs = true;
     }
 
     private static Task AcceptAsync(HttpContext context)

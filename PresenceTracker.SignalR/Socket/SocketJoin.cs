@@ -13,7 +13,7 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
 {
     // Supabase uses one prefix for public and private channels. They must stay separate, so private ones get their own in the tracker.
     public const string RealtimePrefix = "realtime:";
-    private const string PrivatePrefix = "realtime-private:";
+    private const string PrivatePrefix = GuardedTopics.PrivateChannelPrefix;
     private const string PrivateConfig = "config: {private: true}";
 
     public bool IsSupabase { get; private init; }

@@ -22,8 +22,6 @@ public abstract class ChatPageTest : WebServerTest
 
     private protected Task AcceptsConnections { get; set; } = Task.CompletedTask;
 
-    private protected bool TrustsTopics { get; set; }
-
     private protected HubApp App { get; private set; } = null!;
 
     private protected BlazorPage? Circuit { get; private set; }
@@ -49,12 +47,7 @@ public abstract class ChatPageTest : WebServerTest
         App = DisposeAfterTest(
             await HubApp.StartAsync(
                 "presence.leave-grace = 0 s",
-                add: services =>
-                {
-                    var blazor = services.AddServerSideBlazor().AddPresence();
-                    if (!TrustsTopics)
-                        blazor.UsePresenceAuthorizer();
-                },
+                add: services => services.AddServerSideBlazor().AddPresence(),
                 map: app =>
                 {
                     app.Use(

@@ -92,20 +92,6 @@ public sealed class MessageComponentTests : ChatPageTest
         Assert.DoesNotContain("secret", await Page.HtmlAsync(), StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task The_authorizer_decides_about_the_messages_of_a_circuit_whose_topics_are_trusted()
-    {
-        (TrustsTopics, Authorizer.IsListDenied, Authorizer.IsJoinDenied) = (true, true, true);
-        await OpenAsync(isBrowser: false);
-        await Expect.UntilAsync(() => App.Tracker.IsOnline("ann"), "the trusted join");
-        await Page.ShowsOnlyAsync($"{MembersOnly}typing()chat()");
-
-        await PublishAsync("secret");
-
-        Assert.Equal((false, PresenceErrorCodes.Forbidden), (await SendAsync("hi"), ErrorCode));
-        await Page.ShowsOnlyAsync($"{MembersOnly}typing()chat()");
-    }
-
     [Theory]
     [MemberData(nameof(InBothModes))]
     public async Task A_rejected_message_is_reported_and_the_page_keeps_working(bool isBrowser)

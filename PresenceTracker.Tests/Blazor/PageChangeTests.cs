@@ -112,7 +112,7 @@ public sealed class PageChangeTests : WebServerTest
                 authorizer: _authorizer,
                 add: services =>
                 {
-                    services.AddServerSideBlazor().AddPresence().UsePresenceAuthorizer();
+                    services.AddServerSideBlazor().AddPresence();
                     if (!isBrowser)
                         HubApp.BatchingClock(_time)(services);
                 }

@@ -51,12 +51,11 @@ public sealed class PageStateTests : WebServerTest
     }
 
     [Fact]
-    public async Task The_state_of_a_circuit_has_no_data_and_that_of_a_browser_only_what_the_authorizer_has_allowed()
+    public async Task The_state_of_a_circuit_has_no_data()
     {
-        var app = await StartAsync(asksAuthorizer: false);
+        var app = await StartAsync();
 
         Assert.InRange(Assert.Single((await PrerenderAsync(app, RenderMode.InteractiveServer)).Values).Value.Length, 1, 64);
-        Assert.Empty((await PrerenderAsync(app, RenderMode.InteractiveWebAssembly)).Values);
     }
 
     [Fact]
@@ -101,13 +100,11 @@ public sealed class PageStateTests : WebServerTest
         await resumed.ShowsOnlyAsync("typing()chat(missed,:loaded)");
     }
 
-    private async Task<HubApp> StartAsync(bool asksAuthorizer = true, bool persists = true, Action<PresenceHubOptions>? configure = null)
+    private async Task<HubApp> StartAsync(bool persists = true, Action<PresenceHubOptions>? configure = null)
     {
         var app = await HubApp.StartAsync(authorizer: _authorizer, map: HubApp.SignInByQuery, configure: configure, add: services =>
         {
             var blazor = services.AddRazorComponents().AddInteractiveServerComponents().AddPresence();
-            if (asksAuthorizer)
-                blazor.UsePresenceAuthorizer();
             if (persists)
                 blazor.PersistPrerenderedPresences();
         });

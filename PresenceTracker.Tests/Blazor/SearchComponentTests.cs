@@ -13,7 +13,7 @@ public sealed class SearchComponentTests : WebServerTest
     {
         var app = DisposeAfterTest(
             await HubApp.StartAsync(
-                add: services => services.AddServerSideBlazor().AddPresence().UsePresenceAuthorizer(),
+                add: services => services.AddServerSideBlazor().AddPresence(),
                 map: HubApp.SignInByQuery,
                 configure: options => options.SortBy = "name"
             )

@@ -200,7 +200,7 @@ public sealed class UserChangeTests : WebServerTest
     {
         var app = DisposeAfterTest(
             await HubApp.StartInMemoryAsync(authorizer: new MembersOnly(), configure: configure, add: services =>
-                services.AddServerSideBlazor().AddPresence().UsePresenceAuthorizer()
+                services.AddServerSideBlazor().AddPresence()
             )
         );
         (_tracker, _circuit) = (app.Tracker, DisposeAfterTest(new BlazorPage(app.Services, user)));

@@ -129,7 +129,7 @@ public sealed class ViewComponentTests : WebServerTest
     {
         var app = await HubApp.StartAsync(
             "presence.leave-grace = 0 s",
-            add: services => services.AddServerSideBlazor().AddPresence().UsePresenceAuthorizer(),
+            add: services => services.AddServerSideBlazor().AddPresence(),
             map: HubApp.SignInByQuery,
             configure: options =>
             {

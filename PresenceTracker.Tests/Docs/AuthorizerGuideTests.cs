@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Authentication.Google;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;
+using PresenceTracker.Tests.SignalR.Access;
 
 namespace PresenceTracker.Tests.Docs;
 
@@ -23,6 +24,8 @@ public sealed class AuthorizerGuideTests : WebServerTest
         await bob.AssertRejectedAsync("not a member", "Join", Room, "bob", new { });
         await bob.AssertRejectedAsync("not a member", "Watch", Room);
         await bob.AssertRejectedAsync("not a member", "ListenToTopic", Room);
+        await bob.AssertRejectedAsync("status", "IsOnline", (object)new[] { "ann" });
+        await bob.AssertRejectedAsync("status", "SecondsSinceSeen", (object)new[] { "ann" });
     }
 
     [Fact]
@@ -156,12 +159,14 @@ public sealed class AuthorizerGuideTests : WebServerTest
         var snippet = example with { Text = example.Text.Replace("builder.Services", "services") };
         var run = Snippets.Compile([snippet], "IServiceCollection services").GetTypes().Single(type => type.Name == Snippets.NameOf(0));
         var add = run.GetMethod("RunAsync")!.CreateDelegate<Func<IServiceCollection, Task>>();
-        return DisposeAfterTest(await HubApp.StartAsync(url: null, add: Add, map: SignIn, validatesServices: true));
+        var hasRules = example.Text.Contains("AddPresenceAuthorizer");
+        return DisposeAfterTest(await HubApp.StartAsync(url: null, add: Add, map: SignIn, validatesServices: true, opensAccess: !hasRules));
 
         void Add(IServiceCollection services)
         {
             // On a busy machine, compiling the first EF Core query can outlast the timeout of an access check.
             services.AddSingleton<TimeProvider>(new FakeTimeProvider());
+            TestTokens.AddTo(services);
             Assert.True(add(db.AddTo(services)).IsCompletedSuccessfully);
         }
     }

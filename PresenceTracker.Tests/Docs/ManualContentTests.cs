@@ -24,8 +24,11 @@ public sealed class ManualContentTests
         var first = Example.In("README.md").First();
         var program = ManualProgram.All.Single(program => program.Name == "Hello").Files["Program.cs"];
 
-        Assert.Matches(@"(?s)\.AddPresence\(.*\.MapPresenceHub\(", first.Text);
-        Assert.Empty(first.Text.Split('\n').Except(program.Split('\n')));
+        Assert.Matches(@"(?s)\.AddPresence\(.*\.AllowTopics\(.*\.MapPresenceHub\(", first.Text);
+        Assert.Equal(3, first.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
+
+        // The quick start has no sign-in, so it names no topics.
+        Assert.Empty(Regex.Replace(first.Text, @"options => options\.AllowTopics\(.*?\)", "").Split('\n').Except(program.Split('\n')));
     }
 
     /// <summary><c>ManualTests</c> runs every program that is followed by its output.</summary>

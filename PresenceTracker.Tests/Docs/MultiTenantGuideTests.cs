@@ -21,7 +21,7 @@ public sealed class MultiTenantGuideTests(HelpDeskCluster cluster) : IClassFixtu
     public Task No_endpoint_reads_or_sends_in_another_tenant() =>
         ForEachRowAsync(
             "read",
-            row => row.AsksAuthorizer,
+            _ => true,
             async (_, acme, globex, open) =>
             {
                 await using var messages = await cluster.Edge.Tracker.SubscribeMessagesAsync(acme.Topic);

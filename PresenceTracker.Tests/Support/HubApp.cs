@@ -41,6 +41,7 @@ internal sealed class HubApp : WebServer
     /// <param name="map">Adds middleware and endpoints.</param>
     /// <param name="authorizer">Replaces the default authorizer.</param>
     /// <param name="validatesServices">Whether the container checks scopes and dependencies, as it does in Development.</param>
+    /// <param name="opensAccess">Whether to call <see cref="OpenAccess"/>.</param>
     public static async Task<HubApp> StartAsync(
         string hocon = "",
         HubApp? first = null,
@@ -50,7 +51,8 @@ internal sealed class HubApp : WebServer
         Action<PresenceHubOptions>? configure = null,
         IPresenceAuthorizer? authorizer = null,
         bool waitsUntilReady = true,
-        bool validatesServices = false
+        bool validatesServices = false,
+        bool opensAccess = true
     )
     {
         var builder = NewBuilder("akka.loglevel = WARNING, akka.stdout-loglevel = WARNING\n" + hocon, first, url);
@@ -62,6 +64,8 @@ internal sealed class HubApp : WebServer
                 options.OpenConnectionsTimeout = options.InspectionTimeout = Expect.WaitTimeout;
                 configure?.Invoke(options);
             });
+        if (opensAccess)
+            OpenAccess(builder.Services);
         var api = new LazyPresenceApi();
         builder.Services.AddSingleton(api).AddSingleton<IStartupFilter>(api).AddPresenceApi();
         builder.Services.Configure<PresenceApiOptions>(options => options.AllowedQueryParameters.Add("user"));
@@ -72,8 +76,14 @@ internal sealed class HubApp : WebServer
             builder.Host.UseDefaultServiceProvider(container => container.ValidateOnBuild = container.ValidateScopes = true);
         var app = builder.Build();
         app.MapPresenceHub();
-        app.MapPresenceSocket();
-        api.MapTo(app);
+
+        // An application with its own provider of user IDs can serve only hubs.
+        if (app.Services.GetRequiredService<IUserIdProvider>() is PresenceUserIdProvider)
+        {
+            app.MapPresenceSocket();
+            api.MapTo(app);
+        }
+
         map?.Invoke(app);
         await app.StartAsync().InTime();
         var started = new HubApp(app);
@@ -81,6 +91,12 @@ internal sealed class HubApp : WebServer
             await started.Tracker.Ready.InTime();
         return started;
     }
+
+    /// <summary>Opens all topics, status and backend routes, for tests that are not about access. <c>DefaultsApp</c> does not.</summary>
+    public static void OpenAccess(IServiceCollection services) =>
+        services
+            .Configure<PresenceHubOptions>(options => options.AllowTopics("*", "room:*", "online", "realtime-private:*").AllowStatus())
+            .Configure<PresenceApiOptions>(api => api.AllowBackendsWithoutKey = true);
 
     /// <summary>Replaces the clock for batching, which is not the application's. Pass the result as <c>add</c>.</summary>
     public static Action<IServiceCollection> BatchingClock(TimeProvider time) =>

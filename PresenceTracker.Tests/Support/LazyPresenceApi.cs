@@ -14,7 +14,7 @@ internal sealed class LazyPresenceApi : EndpointDataSource, IStartupFilter
 {
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _built = new();
-    private EndpointDataSource _api = null!;
+    private EndpointDataSource? _api;
     private volatile IReadOnlyList<Endpoint> _endpoints = [];
 
     public override IReadOnlyList<Endpoint> Endpoints => _endpoints;
@@ -35,7 +35,7 @@ internal sealed class LazyPresenceApi : EndpointDataSource, IStartupFilter
             if (_built.IsCancellationRequested)
                 return;
 
-            _endpoints = _api.Endpoints;
+            _endpoints = _api?.Endpoints ?? [];
             _built.Cancel();
         }
     }

@@ -1,3 +1,5 @@
+using PresenceTracker.SignalR.Hubs;
+
 namespace PresenceTracker.Tests.Support;
 
 /// <summary>A Host that many tests share. Each test uses its own topics.</summary>
@@ -9,7 +11,9 @@ public sealed class SharedHost : IAsyncLifetime
 
     public string NewTopic() => $"room:{Interlocked.Increment(ref _topics)}";
 
-    public async Task InitializeAsync() => Node = await HostNode.StartAsync();
+    // The protocol tests need private channels, which a Host without credentials keeps closed.
+    public async Task InitializeAsync() =>
+        Node = await HostNode.StartAsync(services => services.Configure<PresenceHubOptions>(hub => hub.AllowTopics("realtime-private:*")), []);
 
     public async Task DisposeAsync() => await Node.DisposeAsync();
 }

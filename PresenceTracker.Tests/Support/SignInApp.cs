@@ -60,6 +60,7 @@ internal sealed class SignInApp : WebServer
         if (setup.HasFlag(SignInSetup.PresenceAddedFirst))
             services.AddPresenceApi().AddSignalR().AddPresence();
         AddAuthentication(services, setup);
+        HubApp.OpenAccess(services);
         add?.Invoke(services);
         if (!setup.HasFlag(SignInSetup.PresenceAddedFirst))
             services.AddPresenceApi().AddSignalR().AddPresence();

@@ -209,7 +209,7 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
 
     private object? OfType(string key, Type type) =>
         type == typeof(TimeSpan) || type == typeof(TimeSpan?) ? Read(key, $"a duration, {TimeText.Forms}", TimeText.Parse)
-        : type == typeof(bool) ? Read(key, PlainText.Flags, PlainText.Flag)
+        : type == typeof(bool) || type == typeof(bool?) ? Read(key, PlainText.Flags, PlainText.Flag)
         : type == typeof(string) ? Read<object>(key, "text", PlainText.Unquoted)
         : type == typeof(double) ? Read<object>(key, "a number", text => (double?)PlainText.Number(text))
         : type.IsEnum ? EnumMember(key, type)

@@ -12,7 +12,7 @@ builder
     .Services.AddSignalR()
     .AddPresence(options =>
     {
-        options.AllowAnonymous = false;
+        options.AllowStatus();
         options.UseUserName(user => user.FindFirst("name")?.Value ?? "Someone");
     });
 builder.Services.AddPresenceAuthorizer<TicketRules>();

@@ -5,7 +5,7 @@ await new Promise((resolve, reject) =>
   document.head.append(Object.assign(document.createElement("script"), { src: "/library.js", onload: resolve, onerror: reject })));
 
 const { room, key, ...config } = Object.fromEntries(new URLSearchParams(location.search));
-const client = globalThis.supabase.createClient(location.origin, "any key");
+const client = globalThis.supabase.createClient(location.origin, "any-key");
 const channel = client.channel(room, { config: { presence: { key: isNaN(key) ? key : Number(key) }, private: config.private === "true" } });
 const heard = [];
 

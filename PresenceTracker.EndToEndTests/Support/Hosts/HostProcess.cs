@@ -24,6 +24,8 @@ internal sealed partial class HostProcess : ChildProcess
     {
         _options = options;
         Http = new HttpClient { BaseAddress = options.Url, Timeout = TimeSpan.FromSeconds(60) };
+        if (options.Arguments.SkipWhile(argument => argument != "--api-key").ElementAtOrDefault(1) is { } apiKey)
+            Http.DefaultRequestHeaders.Authorization = new("Bearer", apiKey);
         _reading = ReadOutputAsync();
     }
 

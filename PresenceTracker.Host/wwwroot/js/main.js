@@ -88,7 +88,7 @@ function watch(topic) {
         people.showRoster(null);
         room = new Room(topic);
     } else {
-        // The stream may have been rejected before the user entered a token.
+        // The stream may have been rejected before the user entered the API key or a token.
         room.resume();
     }
 
@@ -192,7 +192,7 @@ async function poll() {
     }
 }
 
-/** With user tokens enabled, only the API key can read the nodes. */
+/** If the node has credentials, only the API key can read the nodes. */
 function hideCluster(error) {
     if (error.status !== UNAUTHORIZED) {
         throw error;
@@ -245,6 +245,7 @@ byId('join').addEventListener('submit', event => {
     if (name) {
         attempt(() => join(topic, name));
     } else if (topic === room.topic) {
+        attempt(() => watch(topic));
         byId('name').focus();
     } else {
         attempt(() => {

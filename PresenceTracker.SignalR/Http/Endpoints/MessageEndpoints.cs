@@ -10,7 +10,8 @@ internal static class MessageEndpoints
     {
         request.Tracker.Settings.CheckTopic(topic.Value);
         var limit = new BodyLimit("message", request.Tracker.Settings.MessageBytesMax, "presence.messages.size");
-        var payload = await UploadAsync(request.Context, limit, request.FindRateLimiter()).ConfigureAwait(false);
+        var limiter = await request.FindRateLimiterAsync().ConfigureAwait(false);
+        var payload = await UploadAsync(request.Context, limit, limiter).ConfigureAwait(false);
 
         // Authorize after the upload. Otherwise a caller could prolong it, and send after a ban or after its token has expired.
         var message = await request.CheckSendAsync(new TopicMessage(topic.Value, name ?? "message", payload, sender)).ConfigureAwait(false);

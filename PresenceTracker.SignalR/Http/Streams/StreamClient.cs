@@ -18,6 +18,8 @@ internal sealed class StreamClient(ApiRequest request, PresenceCaller caller, Cr
 
     public Credentials Credentials => credentials;
 
+    public Trust Trust { get; init; }
+
     public CancellationToken Aborted { get; init; } = request.Aborted;
 
     public CancellationToken Closed => _closed.Token;

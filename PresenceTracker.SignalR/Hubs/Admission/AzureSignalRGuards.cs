@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http.Connections;
@@ -11,6 +12,8 @@ namespace PresenceTracker.SignalR.Hubs.Admission;
 /// <summary>Fails the startup if an <see cref="EndpointGuard"/> could not be enforced under Azure SignalR Service.</summary>
 internal sealed class AzureSignalRGuards(IServiceProvider services) : IStartupFilter
 {
+    private readonly ConcurrentDictionary<Type, bool> _requiresApiKey = new();
+
     public static void AddTo(IServiceCollection services)
     {
         // The first registration lets the endpoints check that the guards were added.
@@ -35,6 +38,20 @@ internal sealed class AzureSignalRGuards(IServiceProvider services) : IStartupFi
     }
 
     public static bool IsNegotiate(Endpoint endpoint) => endpoint.Metadata.GetMetadata<NegotiateMetadata>() is not null;
+
+    /// <summary>Whether the hub's clients had to negotiate with the API key, which the service does not pass on.</summary>
+    public bool HasCheckedApiKey(Type hub) =>
+        _requiresApiKey.GetOrAdd(
+            hub,
+            _ =>
+                IsServiceInUse(services)
+                && services
+                    .GetRequiredService<EndpointDataSource>()
+                    .Endpoints.Any(endpoint =>
+                        endpoint.Metadata.GetMetadata<HubMetadata>()?.HubType == hub
+                        && endpoint.Metadata.GetMetadata<BackendEndpoint>() is not null
+                    )
+        );
 
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) =>
         app =>

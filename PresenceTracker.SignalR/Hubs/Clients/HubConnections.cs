@@ -6,6 +6,7 @@ using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Hubs.Admission;
 using PresenceTracker.SignalR.Hubs.Calls;
 using PresenceTracker.SignalR.Hubs.Protocols;
 using PresenceTracker.SignalR.Hubs.Tokens;
@@ -13,7 +14,7 @@ using PresenceTracker.SignalR.Hubs.Tokens;
 namespace PresenceTracker.SignalR.Hubs.Clients;
 
 /// <summary>Creates and keeps the presence state (<see cref="HubClient"/>) of each hub connection on this node. Thread-safe.</summary>
-internal sealed class HubConnections(SessionRegistry sessions, TopicFeeds feeds, AccessPolicy policy, IOptions<PresenceApiOptions> api)
+internal sealed class HubConnections(SessionRegistry sessions, TopicFeeds feeds, AccessPolicy policy, IOptions<PresenceApiOptions> api, AzureSignalRGuards azure)
 {
     private static readonly InvocationMessage Sample = new("presence_state", [PresencePayload.Keys(["ann"])]);
 
@@ -24,6 +25,8 @@ internal sealed class HubConnections(SessionRegistry sessions, TopicFeeds feeds,
     public void Add(HubConnectionContext connection, Type hubType)
     {
         var credentials = HubCredentials.Of(connection.GetHttpContext(), connection.User, api.Value);
+        if (api.Value.ApiKey is not null && azure.HasCheckedApiKey(hubType))
+            credentials = credentials with { HasApiKey = true };
         var client = new HubClient(connection, credentials, sessions, feeds, policy) { HubType = hubType };
         var presences = client.Presences;
         _connections[connection.ConnectionId] = (client, NameIfUnsupported(connection.Protocol));

@@ -30,10 +30,7 @@ internal sealed class PresenceHubConnectionHandler<THub> : GatedConnectionHandle
         )
     {
         if (typeof(THub).IsAssignableTo(typeof(PresenceHub)))
-        {
             services.GetRequiredService<SignalRInternals>().Check(loggers.CreateLogger<SignalRInternals>());
-            AuthorizerNotice.EndpointMapped(services);
-        }
     }
 
     // AddHubOptions copies the global options, including the protocols, into those of the hub. Without it SignalR ignores the latter.

@@ -26,6 +26,7 @@ internal sealed record EnterRoomCall(IRoomRules Rules, string Key, Meta Meta, Fe
             List = Membership,
             JoinedWith = FeedKind.None,
             HasClientJoined = true,
+            IsNamedByServer = true,
             IsUntracked = false,
         };
         return new(next, Checks.Rate | next.Rights | Checks.Meta, PresenceWrite.Track);

@@ -50,6 +50,10 @@ public static class RoomsSignalRServerBuilderExtensions
             )
             .ValidateOnStart();
         builder.Services.AddSingleton(hub).AddSingleton<IMetaRule>(hub).AddSingleton(Create<THub, TMeta>);
+        builder.Services.AddSingleton(services => new GuardedTopics(
+            services.GetRequiredService<IOptions<HubRoomOptions<TMeta>>>().Value.TopicPrefix,
+            IsPrefix: true
+        ));
         return builder.AddPresence();
     }
 

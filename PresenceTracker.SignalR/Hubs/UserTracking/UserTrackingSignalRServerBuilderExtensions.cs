@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.SignalR;
+using Microsoft.Extensions.Options;
 using PresenceTracker;
 using PresenceTracker.SignalR.Hubs;
 
@@ -13,11 +14,11 @@ public static class UserTrackingSignalRServerBuilderExtensions
     /// </summary>
     /// <remarks>
     /// <para>The user id is SignalR's <see cref="HubCallerContext.UserIdentifier"/>. A connection is listed when the hub's
-    /// <see cref="Hub.OnConnectedAsync"/> has succeeded, and until its sign-in ends. An anonymous connection is not listed, but receives
-    /// the events.</para>
+    /// <see cref="Hub.OnConnectedAsync"/> has succeeded, and until its sign-in ends. An anonymous connection is not listed, and receives
+    /// the events only if it may read the topic.</para>
     /// <para>A user who is banned from all topics cannot connect. A connection that a topic ban, the authorizer or a limit rejects stays
     /// open, but is not listed and receives no events. A temporary failure, such as an authorizer that throws, is retried.</para>
-    /// <para>An invalid topic throws <see cref="Options.OptionsValidationException"/> at startup.</para>
+    /// <para>An invalid topic throws <see cref="OptionsValidationException"/> at startup.</para>
     /// </remarks>
     public static ISignalRServerBuilder AddPresence<THub>(this ISignalRServerBuilder builder, Action<UserTrackingOptions>? configure = null)
         where THub : Hub
@@ -37,6 +38,11 @@ public static class UserTrackingSignalRServerBuilderExtensions
         builder
             .Services.AddSingleton<UserTrackingFilter<THub>>()
             .Configure<HubOptions>(hubs => hubs.AddFilter<UserTrackingFilter<THub>>());
+        builder.Services.AddSingleton(services =>
+        {
+            var options = services.GetRequiredService<IOptionsMonitor<UserTrackingOptions>>().Get(UserTrackingFilter<THub>.OptionsName);
+            return new GuardedTopics(options.TopicSelector is null ? options.Topic : null, IsPrefix: false);
+        });
         return builder.AddPresence();
     }
 }

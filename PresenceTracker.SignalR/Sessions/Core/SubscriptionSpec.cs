@@ -33,6 +33,9 @@ internal sealed record SubscriptionSpec(string? Topic)
     /// <summary>Whether the client joined by itself. If the server also tracks it, the client's right to join can let it read.</summary>
     public bool HasClientJoined { get; init; }
 
+    /// <summary>Whether the application's code chose the topic that the client has joined or reads, so no rule has to name it.</summary>
+    public bool IsNamedByServer { get; init; }
+
     /// <summary>Whether the client has asked for messages since its join. Only the first time can be exempt from the rate limit.</summary>
     public bool HasListened { get; init; }
 

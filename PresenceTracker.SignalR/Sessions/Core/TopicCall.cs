@@ -88,6 +88,7 @@ internal sealed record JoinCall(string Topic, string? Key, Meta Meta, FeedKind? 
             JoinedWith = feed ?? before.JoinedWith ?? FeedKind.None,
             List = feed is null ? before.List : List,
             Messages = Channel ?? before.Messages,
+            IsNamedByServer = Origin == CallOrigin.ServerTracking ? before.IsNamedByServer : Origin == CallOrigin.Application,
         };
         if (KeepsPresence || IsReadOnly(before))
             return new(next, Checks.Rate | Checks.List);
@@ -184,7 +185,11 @@ internal sealed record ListenCall(FeedSource Messages) : TopicCall
             : hasJoined && slot.Grant!.Answer.JoinGrantsRead ? Checks.None
             : Checks.List;
         var isFree = rights == Checks.None && !spec.HasListened;
-        return new(spec with { Messages = Messages, HasListened = true }, isFree ? rights : rights | Checks.Rate);
+
+        // If the application has joined the topic for the client, that includes its messages. Showing it the list does not.
+        var isNamedByServer = Origin == CallOrigin.Application || (hasJoined && spec is { IsNamedByServer: true, IsServerTracked: false });
+        var next = spec with { Messages = Messages, HasListened = true, IsNamedByServer = isNamedByServer };
+        return new(next, isFree ? rights : rights | Checks.Rate);
     }
 }
 

@@ -10,7 +10,7 @@ public sealed class AccessTests
     private const string Path = "/api/topics/room:1/presences/alice";
 
     [Fact]
-    public async Task The_API_key_is_required_for_writes_topic_names_and_the_hub_but_not_for_other_reads()
+    public async Task The_API_key_is_required_for_reads_writes_and_the_hub()
     {
         await using var node = await HostNode.StartAsync("--api-key", "secret");
 
@@ -25,7 +25,8 @@ public sealed class AccessTests
             await Problem.AssertAsync(await SendAsync(node, HttpMethod.Get, header, "/api/keys/alice"), HttpStatusCode.Unauthorized);
         }
 
-        Assert.Empty(await node.GetAsync("/api/topics/room:1/presences"));
+        await Problem.AssertAsync(await node.Http.GetAsync("/api/topics/room:1/presences"), HttpStatusCode.Unauthorized);
+        Assert.Equal(HttpStatusCode.OK, (await SendAsync(node, HttpMethod.Get, "Bearer secret", "/api/topics/room:1/count")).StatusCode);
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(node, HttpMethod.Put, "Bearer secret")).StatusCode);
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(node, HttpMethod.Get, "Bearer secret", "/api/topics")).StatusCode);
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(node, HttpMethod.Get, "Bearer secret", "/api/keys/alice")).StatusCode);

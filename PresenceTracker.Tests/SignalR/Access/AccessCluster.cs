@@ -99,7 +99,7 @@ public class ApplicationCluster : AccessCluster
     {
         Edge.Services.GetRequiredService<LazyPresenceApi>().Build();
         var pages = new ServiceCollection().AddLogging().AddSingleton(Edge.Tracker).AddSingleton<IPresenceAuthorizer>(Members);
-        pages.Configure<PresenceHubOptions>(Configure).AddServerSideBlazor().AddPresence().UsePresenceAuthorizer();
+        pages.Configure<PresenceHubOptions>(Configure).AddServerSideBlazor().AddPresence();
         pages.AddSingleton(Edge.Services.GetRequiredService<SignOuts>());
         Pages = pages.BuildServiceProvider();
     }

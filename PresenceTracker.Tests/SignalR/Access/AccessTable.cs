@@ -44,6 +44,7 @@ internal static class AccessTable
     public static string[] OperatorRoutes { get; } =
     [
         "GET /api/topics",
+        "GET /api/nodes",
         "GET /api/presences",
         "POST /api/presences",
         "DELETE /api/presences",
@@ -96,11 +97,6 @@ internal static class AccessTable
         Request("GET /api/keys/{key}") with
         {
             IsTopicScoped = false,
-        },
-        Request("GET /api/nodes") with
-        {
-            IsTopicScoped = false,
-            AsksAuthorizer = false,
         },
         .. from watchOnly in (bool[])[false, true]
         select new AccessRow(AccessRow.Blazor, watchOnly ? "watch" : "join", () => new PageProbe(watchOnly))
@@ -161,8 +157,6 @@ internal sealed record AccessRow(string Route, string Kind, Func<Probe> NewProbe
 
     /// <summary>Whether a topic ban applies to the row.</summary>
     public bool IsTopicScoped { get; init; } = true;
-
-    public bool AsksAuthorizer { get; init; } = true;
 
     public bool Joins { get; init; }
 

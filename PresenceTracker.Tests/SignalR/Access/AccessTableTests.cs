@@ -99,13 +99,7 @@ public abstract class AccessTableTests(AccessCluster cluster, ITestOutputHelper 
         if (cell.State is AccessState.Anonymous or AccessState.Forbidden)
         {
             var refused = await cell.OpenAsync(visitor);
-            AssertCode(
-                !row.AsksAuthorizer ? null
-                    : visitor.User is null ? "Unauthenticated"
-                    : "Forbidden",
-                refused,
-                cell
-            );
+            AssertCode(visitor.User is null ? "Unauthenticated" : "Forbidden", refused, cell);
             Assert.DoesNotContain(visitor.MarkerKey(0), refused.Received, StringComparison.Ordinal);
             Assert.False(cluster.Edge.Tracker.List(visitor.Topic).Contains(visitor.Key));
             return;
@@ -156,7 +150,7 @@ public abstract class AccessTableTests(AccessCluster cluster, ITestOutputHelper 
                 await Expect.UntilAsync(() => !Moderator.IsOnline(visitor.Key), "the user to leave");
         }
 
-        AssertCode(row.AsksAuthorizer || again is "Banned" or "TokenExpired" ? again : null, await cell.OpenAsync(visitor), cell);
+        AssertCode(again, await cell.OpenAsync(visitor), cell);
     }
 
     /// <summary>Applies the cell's access change.</summary>

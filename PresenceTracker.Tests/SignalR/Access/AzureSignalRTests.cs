@@ -41,7 +41,7 @@ public sealed class AzureSignalRTests : WebServerTest
     [Fact]
     public async Task Clients_receive_diffs_and_a_ban_disconnects_its_user()
     {
-        var app = Build();
+        var app = Build(Room);
         app.MapPresenceHub();
         var hub = await StartAsync(app);
         var ann = DisposeAfterTest(await SignalRClient.ConnectAsync(new Uri(hub, $"?access_token={TestTokens.For("ann")}")));
@@ -60,7 +60,7 @@ public sealed class AzureSignalRTests : WebServerTest
     [Fact]
     public async Task The_service_is_given_the_expiry_and_an_expired_token_is_rejected()
     {
-        var app = Build();
+        var app = Build(Room);
         app.MapPresenceHub();
         var hub = await StartAsync(app);
         var expiry = _time.GetUtcNow().AddSeconds(10);
@@ -79,7 +79,7 @@ public sealed class AzureSignalRTests : WebServerTest
     [InlineData(true)]
     public async Task A_sign_out_or_the_expiry_of_a_cookie_closes_a_hub_that_is_mapped_with_MapHub(bool signsOut)
     {
-        var app = Build();
+        var app = Build(Room);
         app.MapHub<PresenceHub>("/hubs/presence")
             .RequireAuthorization(policy => policy.AddAuthenticationSchemes("Cookies").RequireAssertion(_ => true));
         app.MapGet("/in", context =>
@@ -104,7 +104,7 @@ public sealed class AzureSignalRTests : WebServerTest
     [Fact]
     public async Task Startup_fails_if_only_one_route_of_a_hub_requires_the_key()
     {
-        var app = Build();
+        var app = Build(Room);
         app.MapPresenceHub();
         app.MapPresenceHub("/backends").RequirePresenceApiKey();
 
@@ -149,7 +149,7 @@ public sealed class AzureSignalRTests : WebServerTest
         return hub;
     }
 
-    private WebApplication Build(bool withPresence = true)
+    private WebApplication Build(string? topic = null, bool withPresence = true)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
@@ -160,6 +160,8 @@ public sealed class AzureSignalRTests : WebServerTest
             .AddCookie(cookie => cookie.DataProtectionProvider = new EphemeralDataProtectionProvider());
         if (withPresence)
             builder.Services.AddPresenceTracker(node => node.InMemory = true).AddSignalR().AddPresence();
+        if (topic is not null)
+            builder.Services.Configure<PresenceHubOptions>(options => options.AllowTopics(topic));
         builder
             .Services.AddSignalR()
             .AddAzureSignalR(azure => (azure.ConnectionString, azure.InitialHubServerConnectionCount) = (_service.ConnectionString, 1));

@@ -50,6 +50,15 @@ public sealed class DerivedAuthorizerTests : WebServerTest
     }
 
     [Fact]
+    public async Task A_rule_for_joining_restricts_what_a_token_may_list_only_through_its_right_to_join()
+    {
+        var reader = Ann with { User = new(new ClaimsIdentity([new Claim("presence", """{"join":["room"],"list":["news"]}""")], "token")) };
+
+        Assert.Same(Closed, await new TokenAndJoinRule().MayListAsync(reader, "room", default));
+        Assert.Same(PresenceAccess.Allowed, await new TokenAndJoinRule().MayListAsync(reader, "news", default));
+    }
+
+    [Fact]
     public async Task A_topic_rule_cannot_grant_more_than_the_other_rules()
     {
         foreach (var answer in (PresenceAccess[])[PresenceAccess.Allowed, PresenceAccess.PublishOnly, PresenceAccess.WatchedKeysOnly])
@@ -92,9 +101,10 @@ public sealed class DerivedAuthorizerTests : WebServerTest
     [Theory]
     [InlineData(ServiceLifetime.Scoped)]
     [InlineData(ServiceLifetime.Singleton)]
-    public async Task A_topic_rule_applies_to_Blazor_pages_without_UsePresenceAuthorizer(ServiceLifetime lifetime)
+    public async Task Every_authorizer_applies_to_Blazor_pages(ServiceLifetime lifetime)
     {
-        Assert.Equal((true, true), await JoinAndListAsync(await StartAsync<ClaimsPresenceAuthorizer>(lifetime, Add)));
+        Assert.Equal((true, true), await JoinAndListAsync(await StartAsync<MessageRule>(lifetime, Add)));
+        Assert.Equal((false, false), await JoinAndListAsync(await StartAsync<ClaimsPresenceAuthorizer>(lifetime, Add)));
         Assert.Equal((false, false), await JoinAndListAsync(await StartAsync<TopicRule>(lifetime, Add)));
 
         static void Add(IServiceCollection services) => services.AddSingleton(Closed).AddServerSideBlazor().AddPresence();
@@ -152,6 +162,12 @@ public sealed class DerivedAuthorizerTests : WebServerTest
     {
         public override ValueTask<PresenceAccess> MayAccessTopicAsync(PresenceCaller caller, string topic, CancellationToken token) =>
             new(answer);
+    }
+
+    private sealed class TokenAndJoinRule : ClaimsPresenceAuthorizer
+    {
+        public override ValueTask<PresenceAccess> MayJoinAsync(PresenceCaller caller, string topic, string key, CancellationToken token) =>
+            new(Closed);
     }
 
     private sealed class TokenAndTopicRule(PresenceAccess answer) : ClaimsPresenceAuthorizer

@@ -12,7 +12,7 @@ public sealed class HostAccessTableTests(HostAccessTableTests.TokenHosts hosts, 
     public sealed class TokenHosts : AccessCluster
     {
         // On a Host, these need the API key too.
-        private static readonly string[] BackendRoutes = ["GET /api/events", "GET /api/nodes", "GET /api/keys/{key}"];
+        private static readonly string[] BackendRoutes = ["GET /api/events", "GET /api/keys/{key}"];
 
         internal override IEnumerable<string> OperatorRoutes =>
             AccessTable.OperatorRoutes.Select(route => route.Replace(" /presence/", " /rooms/")).Concat(BackendRoutes);

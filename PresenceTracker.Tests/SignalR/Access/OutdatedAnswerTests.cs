@@ -73,7 +73,7 @@ public sealed class OutdatedAnswerTests(ApplicationCluster cluster) : IClassFixt
         Tracker.TrackAsync(visitor.Topic, visitor.MarkerKey(marker), Owner.Connection("marks"));
 
     private Task ForEachRowAsync(string name, Func<AccessRow, bool> applies, Func<AccessRow, Visitor, Probe, Task> test) =>
-        Assert.AllAsync(cluster.Rows.Where(row => row.AsksAuthorizer && applies(row)), async (row, index) =>
+        Assert.AllAsync(cluster.Rows.Where(applies), async (row, index) =>
         {
             var visitor = new Visitor(cluster, $"{row.TopicPrefix}{name}-{index:00}", $"{name}-{index:00}");
             cluster.Members.Add(visitor.Key);

@@ -161,27 +161,6 @@ public sealed class SafeDefaultsTests : WebServerTest
     public void A_stamped_field_replaces_every_spelling_of_its_name(string sent, string listed) =>
         Assert.Equal(listed, Metas.Parse(sent).With(new { name = "Ann" }).ToString());
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_missing_authorizer_is_only_reported_if_an_endpoint_is_mapped(bool isMapped)
-    {
-        var log = new RecordingLoggerProvider("PresenceTracker.SignalR.Access");
-        var builder = WebApplication.CreateSlimBuilder(["--urls", "http://127.0.0.1:0"]);
-        builder.Logging.ClearProviders().AddProvider(log);
-        builder.Services.AddSingleton(DisposeAfterTest(PresenceNode.StartInMemory()).Tracker).AddSignalR().AddPresence();
-        await using var app = builder.Build();
-        if (isMapped)
-            app.MapPresenceHub();
-
-        await app.StartAsync();
-
-        Assert.Equal(
-            isMapped ? 1 : 0,
-            log.Entries.Count(entry => entry.Text.StartsWith("No IPresenceAuthorizer", StringComparison.Ordinal))
-        );
-    }
-
     private sealed class PryingEnricher(IHttpContextAccessor request) : IPresenceEnricher
     {
         public ValueTask<IReadOnlyDictionary<string, Meta>> FetchAsync(

@@ -86,7 +86,7 @@ public sealed class ScopedAuthorizerTests : WebServerTest
         void Add(IServiceCollection services)
         {
             _db.AddTo(services).AddScoped<IPresenceAuthorizer, MembersOnly>();
-            services.AddRazorComponents().AddInteractiveServerComponents().AddPresence().UsePresenceAuthorizer();
+            services.AddRazorComponents().AddInteractiveServerComponents().AddPresence();
         }
 
         static void Map(WebApplication app)

@@ -1,6 +1,5 @@
 using System.Security.Claims;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Access;
@@ -28,24 +27,6 @@ public sealed class UserIdTests(UserIdTests.TenantCluster cluster) : IClassFixtu
                 }.SignOutOfPresenceAsync()
             )
         );
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Startup_warns_only_if_hubs_have_their_own_provider(bool hasProvider)
-    {
-        using var log = new RecordingLoggerProvider("PresenceTracker");
-        await using var app = await HubApp.StartAsync(add: services =>
-        {
-            services.AddSingleton<ILoggerProvider>(log);
-            if (hasProvider)
-                services.AddSingleton<IUserIdProvider, TenantProvider>();
-            else
-                services.Configure<PresenceHubOptions>(options => options.UseUserId(TenantIdOf));
-        });
-
-        Assert.Equal(hasProvider ? 1 : 0, log.Entries.Count(entry => entry.Level == LogLevel.Warning && entry.Text.Contains("UseUserId")));
-    }
 
     private static string TenantIdOf(ClaimsPrincipal user) => $"acme:{user.FindFirstValue(ClaimTypes.NameIdentifier)}";
 

@@ -1,7 +1,6 @@
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Http;
@@ -132,20 +131,6 @@ public sealed class ApiAccessTests
         );
 
         await Problem.AssertAsync(await app.Http.GetAsync("/api/events"), HttpStatusCode.Unauthorized);
-    }
-
-    [Theory]
-    [InlineData(null, "PresenceApiOptions.ApiKey is not set: ")]
-    [InlineData(Key, "the end")]
-    public async Task Startup_logs_a_warning_only_if_no_API_key_is_set(string? key, string expected)
-    {
-        var log = new RecordingLoggerProvider("PresenceTracker.SignalR.Http");
-        await using var app = await HubApp.StartInMemoryAsync(add: services =>
-            services.AddSingleton<ILoggerProvider>(log).Configure<PresenceApiOptions>(api => api.ApiKey = key)
-        );
-        app.Services.GetRequiredService<ILoggerFactory>().CreateLogger("PresenceTracker.SignalR.Http.End").LogWarning("the end");
-
-        Assert.StartsWith(expected, (await log.NextAsync()).Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -70,7 +70,7 @@ public sealed class ApplicationRouteTests
         public static async Task<RoutedApp> StartAsync(string? group, string ownRoute)
         {
             var builder = NewBuilder("akka.loglevel = WARNING", first: null);
-            builder.Services.AddPresenceApi();
+            builder.Services.AddPresenceApi(api => api.AllowBackendsWithoutKey = true);
             var app = builder.Build();
             app.UseStatusCodePages().Use(GuardAndRewriteAsync).UsePathBase("/base").UseRouting();
             app.MapGet(ownRoute, (HttpRequest request) => $"own({request.Path})");

@@ -37,7 +37,7 @@ public sealed class RepeatedParameterTests
         public static async Task<GuardedApp> StartAsync()
         {
             var builder = NewBuilder("akka.loglevel = WARNING", first: null, url: null);
-            builder.Services.AddPresenceApi();
+            builder.Services.AddPresenceApi(api => api.AllowBackendsWithoutKey = true);
             var app = builder.Build();
             app.UsePathBase("/base");
             app.Use((http, next) => http.Request.Query["key"] == "admin" ? Results.StatusCode(403).ExecuteAsync(http) : next(http));

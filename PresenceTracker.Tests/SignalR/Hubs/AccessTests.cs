@@ -31,9 +31,9 @@ public sealed class AccessTests
     }
 
     [Fact]
-    public async Task By_default_a_user_must_join_as_its_id_and_an_anonymous_client_may_use_any_key()
+    public async Task By_default_a_user_must_join_as_its_id()
     {
-        var policy = new UserIdAuthorizer();
+        var policy = new StandardPresenceAuthorizer();
         var user = new PresenceCaller("c1", "alice", new ClaimsPrincipal());
 
         Assert.Null((await policy.MayJoinAsync(user, "room:1", "alice", default)).Reason);
@@ -41,13 +41,12 @@ public sealed class AccessTests
             "User alice cannot join as bob: the key must be the user id.",
             (await policy.MayJoinAsync(user, "room:1", "bob", default)).Reason
         );
-        Assert.Null((await policy.MayJoinAsync(user with { UserId = null }, "room:1", "bob", default)).Reason);
     }
 
     [Fact]
     public async Task By_default_an_authenticated_user_without_an_id_cannot_join()
     {
-        var policy = new UserIdAuthorizer();
+        var policy = new StandardPresenceAuthorizer();
         var signedIn = new ClaimsIdentity([new Claim("email", "alice@example.org")], "Bearer");
         var user = new PresenceCaller("c1", UserId: null, new ClaimsPrincipal([new ClaimsIdentity(), signedIn]));
 
@@ -79,7 +78,7 @@ public sealed class AccessTests
         await using var guest = await SignalRClient.ConnectAsync(app);
 
         await guest.AssertRejectedAsync("Authentication is required to join a topic.", "Join", "room:1", "alice", null);
-        await guest.CallAsync("Watch", "room:1");
+        await guest.AssertRejectedAsync("requires authentication", "Watch", "room:1");
     }
 
     [Fact]

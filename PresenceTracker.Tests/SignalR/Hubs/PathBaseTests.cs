@@ -88,7 +88,7 @@ public sealed class PathBaseTests(PathBaseTests.Server server) : IClassFixture<P
         public static async Task<GroupApp> StartAsync()
         {
             var builder = NewBuilder("akka.loglevel = WARNING", first: null);
-            builder.Services.AddPresenceApi();
+            builder.Services.AddPresenceApi(api => api.AllowBackendsWithoutKey = true);
             var app = builder.Build();
             app.MapGroup("/api/{tenant}").MapPresenceApi();
             await app.StartAsync().InTime();

@@ -216,6 +216,7 @@ public sealed class RateLimitTests : WebServerTest
         DisposeAfterTest(
             await HubApp.StartAsync(configure: configure, map: HubApp.SignInByQuery, add: services =>
                 services
+                    .Configure<PresenceHubOptions>(options => options.AllowAnonymous ??= true)
                     .AddSingleton<TimeProvider>(_time)
                     .AddSingleton<ILoggerProvider>(_log)
                     .Configure<PresenceApiOptions>(api => api.ApiKey = "secret")

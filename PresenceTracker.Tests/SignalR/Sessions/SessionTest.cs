@@ -31,7 +31,7 @@ public abstract class SessionTest : WebServerTest
             {
                 TestTokens.AddTo(services.AddSingleton<TimeProvider>(Time).AddSingleton<ILoggerProvider>(Log));
                 services.Configure<PresenceHubOptions>(options => options.RenewTokensInPlace = true);
-                services.AddServerSideBlazor().AddPresence().UsePresenceAuthorizer();
+                services.AddServerSideBlazor().AddPresence();
                 add?.Invoke(services);
             }));
 

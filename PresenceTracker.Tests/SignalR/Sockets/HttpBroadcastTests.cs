@@ -25,7 +25,7 @@ public sealed class HttpBroadcastTests : WebServerTest
     [Fact]
     public async Task Names_arrive_as_sent_and_private_channels_stay_separate()
     {
-        await using var host = await HostNode.StartAsync();
+        await using var host = await HubApp.StartAsync(map: app => app.MapPresenceBroadcast());
         await using var open = await host.Tracker.SubscribeMessagesAsync("realtime:a/b%2Fé");
         await using var closed = await host.Tracker.SubscribeMessagesAsync("realtime-private:a/b%2Fé");
         var path = $"{Batch}/{Uri.EscapeDataString("a/b%2Fé")}/events/x%2Fy";

@@ -16,6 +16,7 @@ public abstract class SocketTokenTestBase : WebServerTest
         HubApp.StartAsync(
             url: ListenUrl,
             authorizer: authorizer,
+            configure: options => options.AllowAnonymous = true,
             add: services =>
             {
                 services.AddAuthentication("token").AddScheme<AuthenticationSchemeOptions, TokenHandler>("token", null);
