@@ -56,10 +56,10 @@ internal static partial class HostApplication
         {
             // Without an API key, anyone can write. With user tokens that must not happen, so use a random key that no client knows.
             api.ApiKey = settings.ApiKey ?? (settings.Tokens is null ? null : RandomNumberGenerator.GetHexString(64));
-            
+
             // HostSettings has checked that a server without credentials is local, or has --insecure.
             api.HasOpenAdminPage = api.AllowBackendsWithoutKey = api.ApiKey is null;
-            api.AllowSearch = api.AllowWordSearch = true;
+            api.AllowSearch = true;
             api.PreviousApiKey = settings.PreviousApiKey;
             api.EventStreamsMax = settings.EventStreamsMax;
         });

@@ -115,7 +115,10 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
         if (!isOpen)
             return settings;
 
-        var exposures = served.Where(url => !LoopbackHosts.IsLoopback(url)).Select(url => $"{url} can be reached from other machines").ToList();
+        var exposures = served
+            .Where(url => !LoopbackHosts.IsLoopback(url))
+            .Select(url => $"{url} can be reached from other machines")
+            .ToList();
         if (exposures is [] && hosts?.Split(';').All(LoopbackHosts.IsLocal) == false)
             exposures.Add($"AllowedHosts is {hosts}, which lets other machines reach the server through a reverse proxy");
         foreach (var exposure in exposures)

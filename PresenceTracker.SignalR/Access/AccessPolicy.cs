@@ -97,7 +97,13 @@ internal sealed partial class AccessPolicy(
 
     /// <param name="key">The key under which the sender may join the topic, which is known not to be banned; null if it has none.</param>
     public ValueTask<Refusal?> CheckSendAsync(Requester requester, string topic, string? key, string name, CancellationToken token) =>
-        AskAsync(requester, topic, nameof(authorizer.MaySendAsync), caller => authorizer.MaySendAsync(caller, topic, key, name, token), token);
+        AskAsync(
+            requester,
+            topic,
+            nameof(authorizer.MaySendAsync),
+            caller => authorizer.MaySendAsync(caller, topic, key, name, token),
+            token
+        );
 
     /// <summary>Returns the message as the authorizer wants it delivered. Only the timeout cancels it, since it may be saving.</summary>
     /// <exception cref="PresenceException">The payload is not valid JSON, or the authorizer rejects the message.</exception>
@@ -232,7 +238,10 @@ internal sealed partial class AccessPolicy(
 
         // An anonymous caller gets Unauthenticated instead of Forbidden, so that its client knows that a token helps.
         return refusal is { Code: PresenceErrorCode.Forbidden } && requester.IsAnonymous && rules.HasUsers
-            ? refusal with { Code = PresenceErrorCode.Unauthenticated }
+            ? refusal with
+            {
+                Code = PresenceErrorCode.Unauthenticated,
+            }
             : refusal;
     }
 

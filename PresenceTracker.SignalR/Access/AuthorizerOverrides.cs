@@ -10,15 +10,13 @@ internal sealed record AuthorizerOverrides(bool Topic, bool Join, bool List, boo
     public bool DecidesTopics => Topic || Join || List;
 
     public static AuthorizerOverrides Of(Type authorizer) =>
-        ByType.GetValue(
-            authorizer,
-            static type =>
-                new(
-                    Topic: IsOverridden(type, nameof(StandardPresenceAuthorizer.MayAccessTopicAsync)),
-                    Join: IsOverridden(type, nameof(StandardPresenceAuthorizer.MayJoinAsync)),
-                    List: IsOverridden(type, nameof(StandardPresenceAuthorizer.MayListAsync)),
-                    Watch: IsOverridden(type, nameof(StandardPresenceAuthorizer.MayWatchAsync))
-                )
+        ByType.GetValue(authorizer, static type =>
+            new(
+                Topic: IsOverridden(type, nameof(StandardPresenceAuthorizer.MayAccessTopicAsync)),
+                Join: IsOverridden(type, nameof(StandardPresenceAuthorizer.MayJoinAsync)),
+                List: IsOverridden(type, nameof(StandardPresenceAuthorizer.MayListAsync)),
+                Watch: IsOverridden(type, nameof(StandardPresenceAuthorizer.MayWatchAsync))
+            )
         );
 
     private static bool IsOverridden(Type type, string name) =>

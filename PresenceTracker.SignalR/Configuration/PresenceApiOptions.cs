@@ -34,16 +34,10 @@ public sealed class PresenceApiOptions
     public int EventStreamsMax { get; set; } = 16_384;
 
     /// <summary>
-    /// Whether a topic's list accepts the parameter <c>prefix</c>. A search can select any user, so middleware that limits <c>offset</c>
-    /// must check <c>prefix</c> too. Default: false.
+    /// Whether a topic's list accepts the parameters <c>search</c> and <c>prefix</c>. They can select any user, so middleware that limits
+    /// <c>offset</c> must check them too. Default: false.
     /// </summary>
     public bool AllowSearch { get; set; }
-
-    /// <summary>
-    /// Whether a topic's list accepts the parameter <c>search</c>. Middleware that limits <c>offset</c> or <c>prefix</c> must check
-    /// <c>search</c> too. Default: false.
-    /// </summary>
-    public bool AllowWordSearch { get; set; }
 
     /// <summary>Set by a standalone server without credentials, on which every caller is an operator.</summary>
     internal bool HasOpenAdminPage { get; set; }

@@ -27,21 +27,13 @@ internal static class ViewQueryJson
         }
     }
 
-    /// <param name="allowExtendedQueries">False if the application's own checks may know only the members of version 0.4.</param>
-    /// <param name="allowWordSearch">False if they may know only the members of version 0.5.</param>
-    public static ViewQuery Parse(JsonElement query, bool allowExtendedQueries, bool allowWordSearch)
-    {
-        var parsed = Parse(query);
-        if (parsed.Search is not null && !(allowExtendedQueries && allowWordSearch))
-            throw NotAllowed("search", "allowExtendedQueries and allowWordSearch");
-
-        return allowExtendedQueries || !parsed.IsExtended
+    /// <param name="allowExtendedQueries">False if the application's own checks may assume that only the offset selects users.</param>
+    public static ViewQuery Parse(JsonElement query, bool allowExtendedQueries) =>
+        Parse(query) is var parsed && (allowExtendedQueries || !parsed.IsExtended)
             ? parsed
-            : throw NotAllowed("prefix, group, anchor and preview", "allowExtendedQueries");
-
-        static PresenceRefusedException NotAllowed(string members, string arguments) =>
-            Refusal.Invalid($"For {members}, the hub must pass {arguments} to WatchViewAsync.").ToException();
-    }
+            : throw Refusal
+                .Invalid("For search, prefix, group, anchor and preview, the hub must pass allowExtendedQueries to WatchViewAsync.")
+                .ToException();
 
     private static ViewQuery Parse(SortedList<string, JsonProperty> members) =>
         members.Keys switch

@@ -223,7 +223,11 @@ internal sealed class ApiRequest(HttpContext context)
     )
     {
         var credentials = new Credentials { SignInId = CookieSignIn.Of(context)?.Id };
-        using var session = new StreamClient(this, Caller, credentials) { Aborted = outlivesCaller ? default : Aborted, Trust = Trust }.Session;
+        using var session = new StreamClient(this, Caller, credentials)
+        {
+            Aborted = outlivesCaller ? default : Aborted,
+            Trust = Trust,
+        }.Session;
         session.Identify();
         var request = new RequestCall(Topic: null, async (_, token) => await check(session.Requester, token).ConfigureAwait(false), reads);
         var result = (T)(await session.CallAsync(new(SlotKind.Requests), request).ConfigureAwait(false))!;

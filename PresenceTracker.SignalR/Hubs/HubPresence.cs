@@ -192,26 +192,12 @@ public sealed class HubPresence
 
     /// <inheritdoc cref="WatchViewAsync(HubCallerContext, string, ViewQuery)" path="/summary"/>
     /// <param name="allowExtendedQueries">
-    /// Whether to accept a prefix, group, anchor or preview. Your own checks must allow for them: the first three can select any users of
-    /// the topic, whatever the offset is, and a preview shows users of each counted topic.
+    /// Whether to accept a search, prefix, group, anchor or preview. Your own checks must allow for them: the first four can select any
+    /// users of the topic, whatever the offset is, and a preview shows users of each counted topic.
     /// </param>
-    /// <remarks>Rejects a search. To accept it, use the overload with <c>allowWordSearch</c>.</remarks>
     public Task WatchViewAsync(HubCallerContext connection, string id, JsonElement query, bool allowExtendedQueries) =>
-        WatchViewAsync(connection, id, query, allowExtendedQueries, allowWordSearch: false);
-
-    /// <inheritdoc cref="WatchViewAsync(HubCallerContext, string, JsonElement, bool)" path="/summary|/param"/>
-    /// <param name="allowWordSearch">
-    /// Whether extended queries can have the member <c>search</c>. Your own checks of <c>prefix</c> must apply to it too.
-    /// </param>
-    public Task WatchViewAsync(
-        HubCallerContext connection,
-        string id,
-        JsonElement query,
-        bool allowExtendedQueries,
-        bool allowWordSearch
-    ) =>
         CallAsync(connection, (RejectionLog.TextIn(query, "topic"), null), () =>
-            Of(connection).Views.WatchAsync(id, ViewQueryJson.Parse(query, allowExtendedQueries, allowWordSearch))
+            Of(connection).Views.WatchAsync(id, ViewQueryJson.Parse(query, allowExtendedQueries))
         );
 
     /// <summary>Closes a view. Does nothing if the connection has no view with this id.</summary>

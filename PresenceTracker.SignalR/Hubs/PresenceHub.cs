@@ -42,7 +42,7 @@ public class PresenceHub(HubPresence presence) : Hub
     /// <c>InvalidRequest</c> unless you override it too, so that clients cannot bypass your checks.
     /// </remarks>
     public virtual Task WatchPresenceView(string id, JsonElement query) =>
-        presence.WatchViewAsync(Context, id, query, allowExtendedQueries: !IsOverridden(WatchPresenceView), allowWordSearch: true);
+        presence.WatchViewAsync(Context, id, query, allowExtendedQueries: !IsOverridden(WatchPresenceView));
 
     /// <inheritdoc cref="HubPresence.UnwatchViewAsync"/>
     public virtual Task UnwatchPresenceView(string id) => presence.UnwatchViewAsync(Context, id);

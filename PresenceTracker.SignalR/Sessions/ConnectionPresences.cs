@@ -139,7 +139,9 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
         try
         {
             var json = Tracker.SerializePayload(payload);
-            await new MessageSend(Session, topic, name, json) { IsNamedByServer = origin == CallOrigin.Application }.RunAsync().ConfigureAwait(false);
+            await new MessageSend(Session, topic, name, json) { IsNamedByServer = origin == CallOrigin.Application }
+                .RunAsync()
+                .ConfigureAwait(false);
         }
         finally
         {

@@ -42,10 +42,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
     {
         var requester = session.Requester.WithTopicFromServer(origin == CallOrigin.Application);
         if (query.Topic is null)
-            return new()
-            {
-                Omitted = await session.Policy.FindUnlistableAsync(requester, query.Topics, token).ConfigureAwait(false),
-            };
+            return new() { Omitted = await session.Policy.FindUnlistableAsync(requester, query.Topics, token).ConfigureAwait(false) };
 
         if (await session.Policy.CheckListAsync(requester, query.Topic, token).ConfigureAwait(false) is not { } refusal)
             return AuthorizerAnswer.Empty;

@@ -68,7 +68,9 @@ public sealed class ManualSnippetTests(ClusterOfOne cluster) : IClassFixture<Clu
                     await earlier.Method("AddServicesAsync")();
 
                     // The authorizers of a page are alternatives.
-                    application.Builder.Services.RemoveAll<IPresenceAuthorizer>().AddSingleton<IPresenceAuthorizer, StandardPresenceAuthorizer>();
+                    application
+                        .Builder.Services.RemoveAll<IPresenceAuthorizer>()
+                        .AddSingleton<IPresenceAuthorizer, StandardPresenceAuthorizer>();
                 }
 
                 await piece.Method("RunAsync")().InTime();

@@ -104,7 +104,7 @@ internal sealed class HubApp : WebServer
 
     /// <summary>Pass this method as <c>add</c>.</summary>
     public static void AllowHttpSearch(IServiceCollection services) =>
-        services.Configure<PresenceApiOptions>(api => api.AllowSearch = api.AllowWordSearch = true);
+        services.Configure<PresenceApiOptions>(api => api.AllowSearch = true);
 
     /// <summary>Authenticates each request as the user in its <c>user</c> query parameter. Pass this method as <c>map</c>.</summary>
     public static void SignInByQuery(WebApplication app) =>

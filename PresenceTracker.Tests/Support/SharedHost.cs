@@ -13,7 +13,10 @@ public sealed class SharedHost : IAsyncLifetime
 
     // The protocol tests need private channels, which a Host without credentials keeps closed.
     public async Task InitializeAsync() =>
-        Node = await HostNode.StartAsync(services => services.Configure<PresenceHubOptions>(hub => hub.AllowTopics("realtime-private:*")), []);
+        Node = await HostNode.StartAsync(
+            services => services.Configure<PresenceHubOptions>(hub => hub.AllowTopics("realtime-private:*")),
+            []
+        );
 
     public async Task DisposeAsync() => await Node.DisposeAsync();
 }

@@ -12,10 +12,8 @@ internal readonly record struct ListParameters(string[]? Keys, string? Offset, s
     /// <exception cref="PresenceException">The parameters are invalid or exceed a limit.</exception>
     public ViewQuery? ToQuery(string topic, PresenceHubOptions options, PresenceApiOptions api, PresenceSettings settings)
     {
-        if (!api.AllowSearch && !string.IsNullOrEmpty(Prefix))
-            throw Refusal.Invalid("The parameter prefix requires the option PresenceApiOptions.AllowSearch.").ToException();
-        if (!api.AllowWordSearch && !string.IsNullOrEmpty(Search))
-            throw Refusal.Invalid("The parameter search requires the option PresenceApiOptions.AllowWordSearch.").ToException();
+        if (!api.AllowSearch && !string.IsNullOrEmpty(Prefix + Search))
+            throw Refusal.Invalid("The parameters search and prefix require the option PresenceApiOptions.AllowSearch.").ToException();
         if (Limit is null && (Prefix ?? Search ?? Group) is not null)
             throw Refusal.Invalid("The parameters search, prefix and group require the parameter limit.").ToException();
 

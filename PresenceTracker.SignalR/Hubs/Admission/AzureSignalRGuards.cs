@@ -41,16 +41,14 @@ internal sealed class AzureSignalRGuards(IServiceProvider services) : IStartupFi
 
     /// <summary>Whether the hub's clients had to negotiate with the API key, which the service does not pass on.</summary>
     public bool HasCheckedApiKey(Type hub) =>
-        _requiresApiKey.GetOrAdd(
-            hub,
-            _ =>
-                IsServiceInUse(services)
-                && services
-                    .GetRequiredService<EndpointDataSource>()
-                    .Endpoints.Any(endpoint =>
-                        endpoint.Metadata.GetMetadata<HubMetadata>()?.HubType == hub
-                        && endpoint.Metadata.GetMetadata<BackendEndpoint>() is not null
-                    )
+        _requiresApiKey.GetOrAdd(hub, _ =>
+            IsServiceInUse(services)
+            && services
+                .GetRequiredService<EndpointDataSource>()
+                .Endpoints.Any(endpoint =>
+                    endpoint.Metadata.GetMetadata<HubMetadata>()?.HubType == hub
+                    && endpoint.Metadata.GetMetadata<BackendEndpoint>() is not null
+                )
         );
 
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) =>

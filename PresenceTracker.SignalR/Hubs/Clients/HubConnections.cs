@@ -14,7 +14,13 @@ using PresenceTracker.SignalR.Hubs.Tokens;
 namespace PresenceTracker.SignalR.Hubs.Clients;
 
 /// <summary>Creates and keeps the presence state (<see cref="HubClient"/>) of each hub connection on this node. Thread-safe.</summary>
-internal sealed class HubConnections(SessionRegistry sessions, TopicFeeds feeds, AccessPolicy policy, IOptions<PresenceApiOptions> api, AzureSignalRGuards azure)
+internal sealed class HubConnections(
+    SessionRegistry sessions,
+    TopicFeeds feeds,
+    AccessPolicy policy,
+    IOptions<PresenceApiOptions> api,
+    AzureSignalRGuards azure
+)
 {
     private static readonly InvocationMessage Sample = new("presence_state", [PresencePayload.Keys(["ann"])]);
 

@@ -55,7 +55,9 @@ internal sealed class RoomClient<TMeta>(HubClient client, RoomDirectory<TMeta> r
         if (Read(room)?.Membership is not { } membership)
         {
             return await client
-                .Presences.ReadAsync(rooms.TopicOf(room), CallOrigin.Application, visible => Task.FromResult(rooms.MembersOf(room, visible)))
+                .Presences.ReadAsync(rooms.TopicOf(room), CallOrigin.Application, visible =>
+                    Task.FromResult(rooms.MembersOf(room, visible))
+                )
                 .ConfigureAwait(false);
         }
 

@@ -106,7 +106,8 @@ public sealed class SetupTableTests : WebServerTest
         await using var probe = row.NewProbe();
         await probe.OpenAsync(visitor);
 
-        var hasLeaked = (!mayRead && probe.Received.Contains(visitor.MarkerKey(0), StringComparison.Ordinal))
+        var hasLeaked =
+            (!mayRead && probe.Received.Contains(visitor.MarkerKey(0), StringComparison.Ordinal))
             || (!row.NeedsPresence && tracker.List(visitor.Topic).KeyCount > 1);
         var isRejected = probe.Code is "Unauthenticated" or "Forbidden" or Probe.NoCode && !hasLeaked;
         return (isGranted ? probe.Code is null : isRejected)

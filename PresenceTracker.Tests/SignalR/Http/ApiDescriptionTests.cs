@@ -58,7 +58,10 @@ public sealed class ApiDescriptionTests
         public static async Task<Server> StartAsync(string? apiKey, Action<WebApplication> map)
         {
             var builder = NewBuilder("akka.loglevel = WARNING, akka.stdout-loglevel = WARNING", first: null);
-            builder.Services.AddPresenceApi(api => (api.ApiKey, api.AllowBackendsWithoutKey) = (apiKey, true)).AddEndpointsApiExplorer().AddSwaggerGen();
+            builder
+                .Services.AddPresenceApi(api => (api.ApiKey, api.AllowBackendsWithoutKey) = (apiKey, true))
+                .AddEndpointsApiExplorer()
+                .AddSwaggerGen();
             var app = builder.Build();
             app.MapPresenceApi();
             map(app);

@@ -40,7 +40,14 @@ internal sealed class FakeConnections : IDisposable
     public ConnectionPresences Open(IPresenceClient client, IPresenceAuthorizer? authorizer = null)
     {
         var profiles = new ProfileWriter(_tracker, NullLogger<ProfileFields>.Instance);
-        var policy = new AccessPolicy(_tracker, authorizer ?? new OpenAuthorizer(), Defaults, profiles, new(Defaults.Value), NullLogger<AccessPolicy>.Instance);
+        var policy = new AccessPolicy(
+            _tracker,
+            authorizer ?? new OpenAuthorizer(),
+            Defaults,
+            profiles,
+            new(Defaults.Value),
+            NullLogger<AccessPolicy>.Instance
+        );
         var presences = new ConnectionPresences(Sessions, Feeds, policy, client);
         presences.Session.Start();
         return presences;

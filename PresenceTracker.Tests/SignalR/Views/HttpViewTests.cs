@@ -1,6 +1,5 @@
 using System.Net.Http.Json;
 using Microsoft.Extensions.Configuration;
-using PresenceTracker.SignalR.Http;
 
 namespace PresenceTracker.Tests.SignalR.Views;
 
@@ -52,18 +51,14 @@ public sealed class HttpViewTests : ViewTest
         Assert.Equal("zoe", Assert.Single(await searchable.GetAsync(search)).Key);
     }
 
-    /// <summary>Middleware that was written for 0.5 can check the prefix, but does not know the search.</summary>
     [Fact]
-    public async Task An_application_that_allows_only_prefixes_rejects_a_search_by_words()
+    public async Task A_search_by_words_needs_the_same_option_as_a_prefix()
     {
-        var app = await StartAsync(
-            options => options.SortBy = "name",
-            add: services => services.Configure<PresenceApiOptions>(api => api.AllowSearch = true)
-        );
+        var app = await StartAsync(options => options.SortBy = "name");
 
         var problem = await Problem.AssertAsync(await app.Http.GetAsync(PathWith("limit=1&search=z")), HttpStatusCode.BadRequest);
 
-        Assert.Contains("AllowWordSearch", $"{problem["detail"]}", StringComparison.Ordinal);
+        Assert.Contains("AllowSearch", $"{problem["detail"]}", StringComparison.Ordinal);
     }
 
     [Fact]

@@ -105,7 +105,7 @@ public sealed class ViewAccessTests : ViewTest
             new { topics = new[] { Room }, preview = 1 }
         );
         await withViews.AssertRejectedAsync("allowExtendedQueries", "WatchPresenceView", "view", PageWith("anchor"));
-        await withViews.AssertRejectedAsync("allowWordSearch", "WatchPresenceView", "view", PageWith("search"));
+        await withViews.AssertRejectedAsync("allowExtendedQueries", "WatchPresenceView", "view", PageWith("search"));
         await withViews.CallAsync("WatchPresenceView", "view", Page(offset: 0, limit: 5));
     }
 
@@ -164,7 +164,7 @@ public sealed class ViewAccessTests : ViewTest
     }
 
     [Fact]
-    public async Task A_hub_that_allows_extended_queries_must_allow_a_search_separately()
+    public async Task A_hub_that_allows_extended_queries_accepts_prefixes_and_searches()
     {
         await using var app = await HubApp.StartInMemoryAsync(
             configure: options => options.SortBy = "name",
@@ -172,8 +172,7 @@ public sealed class ViewAccessTests : ViewTest
         );
         await using var client = await SignalRClient.ConnectAsync(new Uri(app.Url, "/search"));
 
-        await client.CallAsync(nameof(SearchHub.WatchPrefix), PageWith("prefix"));
-        await client.AssertRejectedAsync("allowWordSearch", nameof(SearchHub.WatchPrefix), PageWith("search"));
+        await client.CallAsync(nameof(SearchHub.WatchSearch), PageWith("prefix"));
         await client.CallAsync(nameof(SearchHub.WatchSearch), PageWith("search"));
     }
 
@@ -206,10 +205,7 @@ public sealed class ViewAccessTests : ViewTest
 
     private sealed class SearchHub(HubPresence presence) : Hub
     {
-        public Task WatchPrefix(JsonElement query) => presence.WatchViewAsync(Context, "view", query, allowExtendedQueries: true);
-
-        public Task WatchSearch(JsonElement query) =>
-            presence.WatchViewAsync(Context, "view", query, allowExtendedQueries: true, allowWordSearch: true);
+        public Task WatchSearch(JsonElement query) => presence.WatchViewAsync(Context, "view", query, allowExtendedQueries: true);
     }
 
     private sealed class PrivateListFilter(string guardedMethod) : IHubFilter
