@@ -27,7 +27,7 @@ public sealed partial class Tracker
     /// </param>
     /// <returns>
     /// <see cref="TrackStatus.Tracked"/>, or <see cref="TrackStatus.AlreadyTracked"/> if the owner already tracks the key in the topic. In
-    /// both cases, a lease is renewed. <see cref="TrackStatus.NotTracked"/> if the owner has ended, as with <see cref="Owner.Until"/>.
+    /// both cases, a lease is renewed. <see cref="TrackStatus.NotTracked"/> if a <see cref="DisposableOwner"/> has ended.
     /// </returns>
     /// <exception cref="LimitExceededException">
     /// The topic, key, owner or meta is too long; the grace is out of range; this node has reached its presence limit; or too many calls
@@ -63,7 +63,7 @@ public sealed partial class Tracker
     /// </param>
     /// <returns>
     /// <see cref="TrackStatus.Tracked"/>, <see cref="TrackStatus.Updated"/> or <see cref="TrackStatus.Unchanged"/>. In all cases, a lease
-    /// is renewed. <see cref="TrackStatus.NotTracked"/> if the owner has ended, as with <see cref="Owner.Until"/>.
+    /// is renewed. <see cref="TrackStatus.NotTracked"/> if a <see cref="DisposableOwner"/> has ended.
     /// </returns>
     /// <inheritdoc cref="TrackAsync(string, string, Owner, Meta?, TimeSpan?, CancellationToken)"/>
     public Task<TrackResult> TrackOrUpdateAsync(
@@ -272,7 +272,7 @@ public sealed partial class Tracker
     /// </summary>
     /// <remarks>
     /// <para>It also applies to the presences of earlier calls that are still pending or were canceled. A track call made afterwards is
-    /// treated as coming from a live connection. If that can happen, as after an asynchronous login, use <see cref="Owner.Until"/>.</para>
+    /// treated as coming from a live connection. If that can happen, as after a slow login, use <see cref="Owner.UntilDisposed"/>.</para>
     /// <para>Calling this method again has no effect. The grace runs from the first call.</para>
     /// </remarks>
     public void ConnectionLost(string connectionId) => ConnectionTimedOut(connectionId, TimeSpan.Zero);

@@ -5,7 +5,7 @@ namespace PresenceTracker;
 
 /// <summary>
 /// A session of a key, which newer logins on any node can replace. Create it with <c>Tracker.LogIn</c>, and dispose it when its connection
-/// ends, unless its owner is an actor, or came from <c>Owner.Until</c> or <c>Owner.UntilDisposed</c>. Thread-safe.
+/// ends, unless its owner is an actor, or came from <c>Owner.UntilDisposed</c>. Thread-safe.
 /// </summary>
 public sealed class PresenceLogin : IDisposable
 {

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using PresenceTracker.Owners;
 
 namespace PresenceTracker;
@@ -9,13 +10,18 @@ namespace PresenceTracker;
 /// </summary>
 public sealed class DisposableOwner : IDisposable
 {
+    // Keeps the generated ids apart from the application's own, and from those of other processes.
+    private static readonly string IdPrefix = Guid.NewGuid().ToString("N")[..12];
+    private static long _lastId;
+
     private readonly Owner _owner;
     private CancellationTokenSource? _ended;
 
     internal DisposableOwner(CancellationToken aborted)
     {
         _ended = CancellationTokenSource.CreateLinkedTokenSource(aborted);
-        _owner = Owner.Until(_ended.Token);
+        var id = string.Create(CultureInfo.InvariantCulture, $"{IdPrefix}-{Interlocked.Increment(ref _lastId)}");
+        _owner = new Owner.ConnectionOwner(id) { Lifetime = new ConnectionLifetime(id, _ended.Token) };
     }
 
     /// <inheritdoc cref="Owner.Id"/>

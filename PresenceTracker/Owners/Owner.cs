@@ -12,17 +12,13 @@ public abstract record Owner
     /// </summary>
     internal static readonly Owner Reporter = new ConnectionOwner("presence handler");
 
-    // Keeps the generated ids apart from the application's own, and from those of other processes.
-    private static readonly string GeneratedIdPrefix = Guid.NewGuid().ToString("N")[..12];
-    private static long _lastGeneratedId;
-
     private Owner() { }
 
     /// <summary>The owner's id in the form <c>kind:name</c>, as it appears in <see cref="Protocol.Presences.Presence.Owner"/>.</summary>
     public abstract string Id { get; }
 
-    /// <summary>Null unless the owner came from <see cref="Until"/> or <see cref="UntilDisposed"/>.</summary>
-    internal ConnectionLifetime? Lifetime { get; private init; }
+    /// <summary>Null unless the owner came from <see cref="UntilDisposed"/>.</summary>
+    internal ConnectionLifetime? Lifetime { get; init; }
 
     internal bool HasEnded => Lifetime is { Token.IsCancellationRequested: true };
 
@@ -55,31 +51,12 @@ public abstract record Owner
     /// starts the leave grace of its presences, and ends its logins. Later track calls change nothing, and return
     /// <see cref="Protocol.Replication.TrackStatus.NotTracked"/>.
     /// </summary>
-    /// <remarks>Each call creates another owner, with a unique connection id, as <see cref="Until"/> does.</remarks>
+    /// <remarks>
+    /// Each call creates another owner, with a unique connection id, so keep the result. It converts to <see cref="Connection"/> of the id
+    /// that <see cref="Tracker.ConnectionRemoved"/> reports.
+    /// </remarks>
     /// <param name="aborted">Ends the owner before its disposal. For example, pass <c>HttpContext.RequestAborted</c>.</param>
     public static DisposableOwner UntilDisposed(CancellationToken aborted = default) => new(aborted);
-
-    /// <summary>
-    /// Creates an owner for a connection that ends when a token is canceled. That starts the leave grace of its presences, and ends its
-    /// logins. Later track calls change nothing, and return <see cref="Protocol.Replication.TrackStatus.NotTracked"/>.
-    /// </summary>
-    /// <remarks>
-    /// Each call creates another owner, with a unique connection id, so keep the result. It equals <see cref="Connection"/> of the id that
-    /// <see cref="Tracker.ConnectionRemoved"/> reports.
-    /// </remarks>
-    /// <param name="closed">
-    /// Must be canceled however the connection ends. Disposing its source does not cancel it, and ASP.NET Core does not cancel the token of
-    /// a request that ends normally. For a request, use <see cref="UntilDisposed"/>.
-    /// </param>
-    /// <exception cref="ArgumentException">The token can never be canceled.</exception>
-    public static Owner Until(CancellationToken closed)
-    {
-        if (!closed.CanBeCanceled)
-            throw new ArgumentException("The token can never be canceled. Pass another one, or use Owner.UntilDisposed.", nameof(closed));
-
-        var id = string.Create(CultureInfo.InvariantCulture, $"{GeneratedIdPrefix}-{Interlocked.Increment(ref _lastGeneratedId)}");
-        return new ConnectionOwner(id) { Lifetime = new ConnectionLifetime(id, closed) };
-    }
 
     /// <summary>
     /// Returns the owner of an existing presence, so that you can update or untrack it:

@@ -101,7 +101,7 @@ public sealed class RandomCallOrderTests
             if (!_sessions.TryGetValue(player, out var session) || (session.Connection.IsCancellationRequested && _random.Next(2) == 0))
             {
                 var connection = new CancellationTokenSource();
-                _sessions[player] = session = (Owner.Until(connection.Token), connection);
+                _sessions[player] = session = (Owner.UntilDisposed(connection.Token).ToOwner(), connection);
             }
 
             return session.Owner;

@@ -28,6 +28,17 @@ public sealed class DisposableOwnerTests : VirtualTimeTest
         Assert.Equal(LeaveReason.ConnectionLost, (await room.NextEventAsync()).Reason);
     }
 
+    /// <summary>ASP.NET Core does not cancel the token of a request that ends normally.</summary>
+    [Fact]
+    public void Every_owner_that_takes_a_token_also_ends_with_its_using_statement()
+    {
+        var takingToken = typeof(Owner)
+            .GetMethods()
+            .Where(method => method.GetParameters().Any(parameter => parameter.ParameterType == typeof(CancellationToken)));
+
+        Assert.Equal(typeof(DisposableOwner), Assert.Single(takingToken).ReturnType);
+    }
+
     [Fact]
     public async Task Calls_after_the_end_leave_nothing_behind()
     {

@@ -2,13 +2,14 @@ using PresenceTracker.Tests.Library.Actors;
 
 namespace PresenceTracker.Tests.Library.Owners;
 
+/// <summary>Owners that end with their token, and are never disposed.</summary>
 public sealed class TokenOwnerTests : VirtualTimeTest
 {
     [Fact]
     public async Task Cancellation_starts_the_leave_grace()
     {
         using var connection = new CancellationTokenSource();
-        var owner = Owner.Until(connection.Token);
+        var owner = Owner.UntilDisposed(connection.Token).ToOwner();
         await Tracker.TrackManyAsync([new(Room, "ann", owner, Meta.Empty)]);
         await using var room = await Tracker.SubscribeAsync(Room);
 
@@ -24,7 +25,7 @@ public sealed class TokenOwnerTests : VirtualTimeTest
     public async Task A_player_who_quits_during_the_login_leaves_nothing_behind()
     {
         using var connection = new CancellationTokenSource();
-        var owner = Owner.Until(connection.Token);
+        var owner = Owner.UntilDisposed(connection.Token).ToOwner();
         await connection.CancelAsync();
 
         Tracker.LogIn("ann", owner);
@@ -47,13 +48,13 @@ public sealed class TokenOwnerTests : VirtualTimeTest
     {
         using CancellationTokenSource first = new(),
             second = new();
-        await Tracker.TrackAsync(Room, "ann", Owner.Until(first.Token), new { level = 1 });
+        await Tracker.TrackAsync(Room, "ann", Owner.UntilDisposed(first.Token).ToOwner(), new { level = 1 });
         await using var room = await Tracker.SubscribeAsync(Room);
 
         await QueueCallsTogetherAsync(() =>
         {
             first.Cancel();
-            return Tracker.TrackAsync(Room, "ann", Owner.Until(second.Token), new { level = 2 });
+            return Tracker.TrackAsync(Room, "ann", Owner.UntilDisposed(second.Token).ToOwner(), new { level = 2 });
         });
 
         Assert.Equal("""{"level":2}""", $"{Assert.Single(Tracker.List(Room)).Meta}");
@@ -66,7 +67,7 @@ public sealed class TokenOwnerTests : VirtualTimeTest
         for (var round = 0; round < 300; round++)
         {
             using var connection = new CancellationTokenSource();
-            var owner = Owner.Until(connection.Token);
+            var owner = Owner.UntilDisposed(connection.Token).ToOwner();
             var canceled = Task.Run(connection.Cancel);
             for (var key = 0; key < 20; key++)
                 _ = Tracker.TrackAsync(Room, $"{key}", owner, leaveGrace: TimeSpan.Zero);
@@ -82,7 +83,7 @@ public sealed class TokenOwnerTests : VirtualTimeTest
     {
         await using var other = PresenceNode.StartInMemory(new PresenceTrackerOptions { Hocon = "akka.loglevel = OFF" });
         using var connection = new CancellationTokenSource();
-        var owner = Owner.Until(connection.Token);
+        var owner = Owner.UntilDisposed(connection.Token).ToOwner();
         await Tracker.TrackAsync(Room, "ann", owner, leaveGrace: TimeSpan.Zero);
         await other.Tracker.TrackAsync(Room, "ann", owner, leaveGrace: TimeSpan.Zero);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Tracker.UntrackAsync(owner, new CancellationToken(canceled: true)));
@@ -105,7 +106,7 @@ public sealed class TokenOwnerTests : VirtualTimeTest
 
         async Task<WeakReference[]> PlayAsync()
         {
-            var owner = Owner.Until(connection.Token);
+            var owner = Owner.UntilDisposed(connection.Token).ToOwner();
             var login = Tracker.LogIn("ann", owner);
             await Tracker.TrackAsync(Room, "ann", owner, leaveGrace: TimeSpan.Zero);
             await (isCanceled ? connection.CancelAsync() : Tracker.UntrackAsync(owner));
@@ -120,8 +121,4 @@ public sealed class TokenOwnerTests : VirtualTimeTest
             return !session.Any(reference => reference.IsAlive);
         }
     }
-
-    [Fact]
-    public void A_token_that_can_never_be_canceled_is_rejected() =>
-        Assert.Throws<ArgumentException>("closed", () => Owner.Until(CancellationToken.None));
 }
