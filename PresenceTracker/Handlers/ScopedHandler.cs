@@ -2,7 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace PresenceTracker.Handlers;
 
-/// <summary>Stands in for a handler that is registered as scoped, and creates it in a new service scope for each call.</summary>
+/// <summary>Stands in for a scoped or transient handler, and creates it in a new service scope for each call.</summary>
 /// <param name="sample">An instance of the handler, which is not kept.</param>
 internal sealed class ScopedHandler(ServiceDescriptor registration, IPresenceHandler sample, IServiceScopeFactory scopes) : IPresenceHandler
 {

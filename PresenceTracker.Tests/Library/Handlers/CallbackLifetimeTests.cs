@@ -15,10 +15,15 @@ public sealed class CallbackLifetimeTests : WebServerTest
     private readonly RecordingLoggerProvider _log = new("PresenceTracker");
     private readonly FakeTimeProvider _time = new();
 
-    [Fact]
-    public async Task The_scope_of_an_authorizer_outlives_its_timeout_and_ends_with_the_call()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_scope_of_an_authorizer_outlives_its_timeout_and_ends_with_the_call(bool isTransient)
     {
-        var app = await StartAsync(HubApp.BatchingClock(_time) + (services => services.AddPresenceAuthorizer<Callback>()));
+        Action<IServiceCollection> add = isTransient
+            ? services => services.AddTransient<IPresenceAuthorizer, Callback>()
+            : services => services.AddPresenceAuthorizer<Callback>();
+        var app = await StartAsync(HubApp.BatchingClock(_time) + add);
         await using var ann = await SignalRClient.ConnectAsync(app);
         await ann.JoinAsync(Room, "ann");
         var sending = ann.CallAsync("SendToTopic", Room, "new_msg", "hello");
@@ -30,10 +35,13 @@ public sealed class CallbackLifetimeTests : WebServerTest
         await call.EndAndAssertDisposalAsync();
     }
 
-    [Fact]
-    public async Task An_enricher_gets_a_scope_for_each_call_which_outlives_its_timeout()
+    [Theory]
+    [InlineData(ServiceLifetime.Scoped)]
+    [InlineData(ServiceLifetime.Transient)]
+    public async Task An_enricher_gets_a_scope_for_each_call_which_outlives_its_timeout(ServiceLifetime lifetime)
     {
-        var app = await StartAsync(services => services.AddSingleton<TimeProvider>(_time).AddScoped<IPresenceEnricher, Callback>());
+        var enricher = ServiceDescriptor.Describe(typeof(IPresenceEnricher), typeof(Callback), lifetime);
+        var app = await StartAsync(services => services.AddSingleton<TimeProvider>(_time).Add(enricher));
         var (late, slowCall) = await ListAsync("slow");
         _time.Advance(TimeSpan.FromSeconds(1));
         Assert.Null((await late)["ann"]!["name"]);
@@ -88,27 +96,14 @@ public sealed class CallbackLifetimeTests : WebServerTest
         await app.Tracker.TrackAsync(Room, "ann", Owner.Connection("ann"));
         await app.Tracker.TrackAsync(Room, "bob", Owner.Connection("bob"));
 
-        const string expected = "transient 2, scoped 0, singleton 2, scoped 1 disposed, scoped 1 disposed";
-        await Expect.UntilAsync(() => string.Join(", ", created) == expected, expected);
-        AssertLogged("IPresenceHandler is registered as transient");
-    }
+        // The instances without an event were created at startup, to read their Scope.
+        const string expected =
+            "scoped 0 disposed, scoped 1 disposed, scoped 1 disposed, singleton 2, "
+            + "transient 0 disposed, transient 1 disposed, transient 1 disposed";
+        await Expect.UntilAsync(() => Describe() == expected, expected, Describe);
+        Assert.DoesNotContain(_log.Entries, entry => entry.Text.Contains("transient", StringComparison.Ordinal));
 
-    [Fact]
-    public async Task A_transient_authorizer_stays_one_instance_and_causes_a_warning()
-    {
-        var created = 0;
-        var app = await StartAsync(services =>
-            services.AddTransient<IPresenceAuthorizer>(_ =>
-            {
-                Interlocked.Increment(ref created);
-                return new OpenAuthorizer();
-            })
-        );
-
-        await DisposeAfterTest(await SignalRClient.ConnectAsync(app)).JoinAsync(Room, "ann");
-
-        Assert.Equal(1, created);
-        AssertLogged("IPresenceAuthorizer is registered as transient");
+        string Describe() => string.Join(", ", created.Select(handler => $"{handler}").Order(StringComparer.Ordinal));
     }
 
     [Fact]
