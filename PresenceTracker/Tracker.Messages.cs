@@ -111,7 +111,7 @@ public sealed partial class Tracker
 
     /// <summary>
     /// Calls a handler for every message that is published to a topic from now on. Unlike <see cref="SubscribeMessagesAsync"/>, it has no
-    /// queue, drops nothing, and continues during a slow shutdown. Use it only to move messages into a queue of your own.
+    /// queue, and drops nothing. Use it only to move messages into a queue of your own.
     /// </summary>
     /// <param name="handler">
     /// Runs on the publisher's thread, or on the thread that receives all messages from other nodes. It must be thread-safe and must not
@@ -168,14 +168,7 @@ public sealed partial class Tracker
         Settings.CheckTopic(topic);
         await _runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
         Lifecycle.ThrowIfTerminated();
-        var subscription = new MessageSubscription(
-            topic,
-            _runtime,
-            _runtime.Messages,
-            _runtime.ReadDeadline,
-            Settings.MessageSubscriberQueueBytesMax,
-            handle
-        );
+        var subscription = new MessageSubscription(topic, _runtime, _runtime.Messages, Settings.MessageSubscriberQueueBytesMax, handle);
         try
         {
             await subscription.Acknowledged.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -198,6 +191,6 @@ public sealed partial class Tracker
         PresenceSettings.CheckChannel(name);
         await _runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
         Lifecycle.ThrowIfTerminated();
-        return new NodeChannel(name, _runtime, _runtime.Messages, _runtime.ReadDeadline);
+        return new NodeChannel(name, _runtime, _runtime.Messages);
     }
 }

@@ -46,19 +46,25 @@ internal static class OrdersProgram
         return 0;
     }
 
-    private static async Task StreamAsync(bool passesToken, Tracker tracker, HttpResponse response, CancellationToken aborted)
+    private static async Task StreamAsync(string? token, Tracker tracker, HttpContext context, IHostApplicationLifetime lifetime)
     {
+        var aborted = context.RequestAborted;
         await using var orders = await tracker.SubscribeMessagesAsync(Topic, aborted);
-        await response.Body.FlushAsync(aborted);
+        await context.Response.Body.FlushAsync(aborted);
+        var end = token switch
+        {
+            "stopping" => lifetime.ApplicationStopping,
+            "aborted" => aborted,
+            _ => CancellationToken.None,
+        };
         try
         {
-            await foreach (var order in orders.Messages(passesToken ? aborted : CancellationToken.None))
-                await response.WriteAsync(order.Name, aborted);
-            await response.WriteAsync("ended", aborted);
+            await foreach (var order in orders.Messages(end))
+                await context.Response.WriteAsync(order.Name, aborted);
         }
-        catch (TrackerStoppedException)
+        catch (Exception ended) when (ended is OperationCanceledException or TrackerStoppedException)
         {
-            await response.WriteAsync("stopped", aborted);
+            // The server is stopping.
         }
     }
 

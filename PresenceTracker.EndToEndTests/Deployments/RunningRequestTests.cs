@@ -74,19 +74,20 @@ public sealed class RunningRequestTests(ITestOutputHelper output) : IAsyncLifeti
     }
 
     [Theory]
-    [InlineData(false, "on", "stopped")]
-    [InlineData(true, "on", "ended")]
-    [InlineData(true, "off", "ended")]
-    public async Task An_endless_request_that_reads_a_subscription_does_not_hold_up_the_shutdown(bool passesToken, string logs, string end)
+    [InlineData("stopping", 3_600)]
+    [InlineData("aborted", 3)]
+    [InlineData("none", 3)]
+    public async Task An_endless_request_ends_with_its_token_or_the_shutdown_timeout_and_the_node_leaves(string token, int seconds)
     {
-        var (process, _) = await StartAsync(_urls[0], seed: null, "--shutdownTimeoutSeconds=3600", $"--Logs={logs}");
+        await using var peer = await PresenceNode.StartAsync(new PresenceTrackerOptions { NodePort = 0 });
+        var (process, _) = await StartAsync(_urls[0], peer.Tracker.Self.Address, $"--shutdownTimeoutSeconds={seconds}");
         using var http = new HttpClient { BaseAddress = _urls[0] };
-        using var stream = await http.GetAsync($"orders?passesToken={passesToken}", HttpCompletionOption.ResponseHeadersRead);
+        using var stream = await http.GetAsync($"orders?token={token}", HttpCompletionOption.ResponseHeadersRead);
 
         process.Terminate();
 
-        Assert.Equal(end, await stream.Content.ReadAsStringAsync().InTime());
         await process.AssertCleanExitAsync();
+        await Expect.UntilAsync(() => peer.Tracker.Nodes.Count == 1, "the node to be removed instead of marked down");
     }
 
     [Fact]

@@ -174,7 +174,7 @@ internal sealed partial class HubNodes : IDisposable
     {
         try
         {
-            await foreach (var message in channel.ReadAllAsync().ConfigureAwait(false))
+            await foreach (var message in channel.Messages().ConfigureAwait(false))
             {
                 Receive(message);
             }

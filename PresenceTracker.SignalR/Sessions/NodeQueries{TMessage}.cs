@@ -45,7 +45,7 @@ internal sealed class NodeQueries<TMessage>(Tracker tracker, string channelName,
 
     private async Task ReadAsync(NodeChannel channel)
     {
-        await foreach (var message in channel.ReadAllAsync().ConfigureAwait(false))
+        await foreach (var message in channel.Messages().ConfigureAwait(false))
         {
             if (message.Kind != NodeMessageKind.Content || Read(message.Content) is not { } query)
                 continue;

@@ -114,7 +114,7 @@ public sealed class WithdrawnNodeTests : VirtualHostsTest
     }
 
     [Fact]
-    public async Task Loops_without_a_token_throw_after_4_s()
+    public async Task Loops_over_presences_without_a_token_throw_after_4_s()
     {
         await StartAsync();
         var readers = await ReadEveryKindAsync(CancellationToken.None);
@@ -125,7 +125,7 @@ public sealed class WithdrawnNodeTests : VirtualHostsTest
     }
 
     [Fact]
-    public async Task Loops_with_a_token_end_normally_after_4_s()
+    public async Task Loops_over_presences_with_a_token_end_normally_after_4_s()
     {
         await StartAsync();
         using var request = new CancellationTokenSource();
@@ -262,8 +262,6 @@ public sealed class WithdrawnNodeTests : VirtualHostsTest
                 ReadAsync(DisposeAfterTest(await Stopping.SubscribeKeysAsync(["ann"], token)).Diffs(token)),
                 ReadAsync(DisposeAfterTest(await Stopping.SubscribeEventsAsync("", token)).Events(token)),
                 ReadAsync(DisposeAfterTest(await Stopping.SubscribeViewAsync(ViewQuery.ForKeys(Room, ["ann"]), token)).Diffs(token)),
-                ReadAsync(DisposeAfterTest(await Stopping.SubscribeMessagesAsync(Room, token)).Messages(token)),
-                ReadAsync(DisposeAfterTest(await Stopping.OpenChannelAsync("jobs", token)).Messages(token)),
             ];
 
         static Task ReadAsync<T>(IAsyncEnumerable<T> items) => items.CountAsync().AsTask();

@@ -59,14 +59,14 @@ internal sealed class LoginsActor(NodeRuntime runtime) : PartActor(runtime, Part
 
     private NodeChannel OpenChannel()
     {
-        var (channel, self) = (new NodeChannel("presence:logins", Runtime, Runtime.Messages, Runtime.ReadDeadline), Self);
+        var (channel, self) = (new NodeChannel("presence:logins", Runtime, Runtime.Messages), Self);
         Runtime.Background.StartLoop(nameof(LoginsActor), () => ForwardAsync(channel, self));
         return channel;
     }
 
     private async Task ForwardAsync(NodeChannel channel, IActorRef self)
     {
-        await foreach (var (from, kind, content) in channel.ReadAllAsync().ConfigureAwait(false))
+        await foreach (var (from, kind, content) in channel.Messages().ConfigureAwait(false))
         {
             if (kind != NodeMessageKind.Content)
                 continue;

@@ -48,7 +48,7 @@ internal sealed class NodeRuntime : INodeContext
         Directory = new NodeDirectory(startedAs);
         Metrics = new PresenceMetrics(Directory);
         Background = new BackgroundTasks(Metrics, () => Events.Log, Terminated, systemClock);
-        Messages = new MessageExchange(this, Metrics, settings.MessageSendQueueBytesMax) { EndedReaders = new(() => Events.Log) };
+        Messages = new MessageExchange(this, Metrics, settings.MessageSendQueueBytesMax);
         StoreHealth = new StoreHealth(Metrics, systemClock);
         Store = store is null ? null : new NodeStore(store, this, Bans, LastSeen, StoreHealth);
         Gauges = new NodeGauges(this);

@@ -28,7 +28,7 @@ internal static class ShutdownTimeouts
     /// </summary>
     public static readonly TimeSpan ServerClose = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a reader can continue after the withdrawal, so that one that only waits for a reply finishes.</summary>
+    /// <summary>How long a reader of presences can continue after the withdrawal, so that one that waits for a change finishes.</summary>
     public static readonly TimeSpan ReadGrace = TimeSpan.FromSeconds(3);
 
     /// <summary>How long the node waits for a call of the host's <c>StopAsync</c>. This is the host's default shutdown timeout.</summary>

@@ -283,14 +283,6 @@ internal static partial class NodeLog
     public static partial void WaitingCallsRejected(this ILogger log, string error);
 
     [LoggerMessage(
-        1079,
-        LogLevel.Warning,
-        "A loop over Messages() has missed a message in topic {Topic}, because the shutdown had already ended that loop. "
-            + "To receive messages until your service stops, use HandleMessagesAsync. Further missed messages are not logged."
-    )]
-    public static partial void MessageMissedByEndedReader(this ILogger log, string topic);
-
-    [LoggerMessage(
         1085,
         LogLevel.Warning,
         "Failed to hand over up to {Count} leases, because no staying node confirmed them in time. Those that no node has received end "

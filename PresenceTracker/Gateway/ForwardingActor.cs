@@ -52,7 +52,7 @@ internal sealed class ForwardingActor : ReceiveActor
                 var messages = await tracker.SubscribeMessagesAsync(topic, cancellationToken).ConfigureAwait(false);
                 await using var lifetime = messages.ConfigureAwait(false);
                 await SendAsync(request).ConfigureAwait(false);
-                await foreach (var message in messages.ReadAllAsync(cancellationToken).ConfigureAwait(false))
+                await foreach (var message in messages.Messages(cancellationToken).ConfigureAwait(false))
                     await SendAsync(message).ConfigureAwait(false);
             }
             else if (request is TrackerMessage.Subscribe subscribe)

@@ -42,8 +42,6 @@ internal sealed class MessageExchange
 
     public TopicReaders Readers { get; } = new();
 
-    public required EndedReaders EndedReaders { get; init; }
-
     public LocalGroups Groups { get; }
 
     public ConcurrentDictionary<string, NodeChannel> Channels { get; } = new(StringComparer.Ordinal);
@@ -131,7 +129,6 @@ internal sealed class MessageExchange
     /// <summary>Delivers a message to this node's subscribers, and counts the copies dropped because of full queues.</summary>
     public void Deliver(TopicMessage message, ulong id)
     {
-        EndedReaders.WarnIfMissed(message.Topic);
         var dropped = Readers.Deliver(message.WithJsonOptions(_node.Json?.Options ?? ApplicationJson.Options), id);
         if (dropped > 0)
             Metrics.MessagesUnread(dropped);

@@ -18,11 +18,8 @@ public sealed class MessageSubscription : IAsyncDisposable
     // The approximate memory of a message, excluding its payload. Counting it also bounds a queue of tiny messages.
     private const int MessageOverheadBytes = 256;
 
-    private readonly Channel<TopicMessage> _messages = Channel.CreateUnbounded<TopicMessage>(
-        new UnboundedChannelOptions { SingleReader = true }
-    );
+    private readonly Channel<TopicMessage> _messages = Channel.CreateUnbounded<TopicMessage>();
     private readonly MessageExchange _exchange;
-    private readonly ReadDeadline _deadline;
     private readonly int _queueBytesMax;
     private readonly CancellationTokenRegistration _stopRegistration;
     private readonly Action<TopicMessage, ulong>? _handle;
@@ -35,13 +32,12 @@ public sealed class MessageSubscription : IAsyncDisposable
         string topic,
         INodeContext node,
         MessageExchange exchange,
-        ReadDeadline deadline,
         int queueBytesMax,
         Action<TopicMessage, ulong>? handle = null
     )
     {
         (Topic, _handle) = (topic, handle);
-        (_exchange, _deadline) = (exchange, deadline);
+        _exchange = exchange;
         _queueBytesMax = queueBytesMax;
         _exchange.Readers.Add(this);
         Acknowledged = _exchange.Groups.JoinAsync(LocalGroups.HashOf("", topic));
@@ -57,19 +53,22 @@ public sealed class MessageSubscription : IAsyncDisposable
     /// Returns the messages published since the subscription started. The sequence ends when the subscription is disposed. If you stop
     /// enumerating, a later call continues where you stopped.
     /// </summary>
-    /// <inheritdoc cref="Subscription{TState,TDiff}.Diffs" path="/remarks"/>
+    /// <remarks>
+    /// A host's shutdown does not end the loop before the node has left its cluster, and the host waits for running requests. In a request,
+    /// pass a token that includes <c>ApplicationStopping</c>. In a background service, pass its <c>stoppingToken</c>.
+    /// </remarks>
+    /// <exception cref="OperationCanceledException">The token was canceled. The messages queued by then are returned first.</exception>
     /// <exception cref="TrackerStoppedException">The tracker stopped.</exception>
-    public IAsyncEnumerable<TopicMessage> Messages(CancellationToken cancellationToken = default) =>
-        _deadline.Apply(ReadAllAsync(CancellationToken.None), EndAtDeadline, cancellationToken);
-
-    /// <summary>Reads without the <see cref="ReadDeadline"/>, for readers that the host does not wait for.</summary>
-    internal async IAsyncEnumerable<TopicMessage> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public async IAsyncEnumerable<TopicMessage> Messages([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        // Do not drain the queue after disposal. The client may have subscribed again, and would get messages out of order.
-        while (!Volatile.Read(ref _isDisposed) && await _messages.Reader.WaitForMoreAsync(cancellationToken).ConfigureAwait(false))
+        await foreach (var message in _messages.Reader.ReadUntilCanceledAsync(cancellationToken).ConfigureAwait(false))
         {
-            while (TryRead(out var message))
-                yield return message;
+            // Do not drain the queue after disposal. The client may have subscribed again, and would get messages out of order.
+            if (Volatile.Read(ref _isDisposed))
+                yield break;
+
+            Interlocked.Add(ref _queuedBytes, -CostOf(message));
+            yield return message;
         }
     }
 
@@ -124,10 +123,4 @@ public sealed class MessageSubscription : IAsyncDisposable
     private static int CostOf(TopicMessage message) => message.Payload.Length + MessageOverheadBytes;
 
     private void Fail(Exception cause) => _messages.Writer.TryComplete(cause);
-
-    private void EndAtDeadline(Exception cause)
-    {
-        if (_messages.Writer.TryComplete(cause))
-            _exchange.EndedReaders.Add(Topic);
-    }
 }

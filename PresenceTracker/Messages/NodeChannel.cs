@@ -21,7 +21,6 @@ public sealed class NodeChannel : IAsyncDisposable
     private readonly Channel<NodeMessage> _messages = Channel.CreateUnbounded<NodeMessage>();
     private readonly INodeContext _node;
     private readonly MessageExchange _exchange;
-    private readonly ReadDeadline _deadline;
     private readonly CancellationTokenRegistration _stopRegistration;
     private readonly Dictionary<string, int> _groups = new(StringComparer.Ordinal);
     private readonly Lock _countersLock = new();
@@ -39,12 +38,11 @@ public sealed class NodeChannel : IAsyncDisposable
     // When the reader last finished a message, or when its queue last became non-empty.
     private long _lastProgressAt;
 
-    internal NodeChannel(string name, INodeContext node, MessageExchange exchange, ReadDeadline deadline)
+    internal NodeChannel(string name, INodeContext node, MessageExchange exchange)
     {
         Name = name;
         _node = node;
         _exchange = exchange;
-        _deadline = deadline;
         if (!_exchange.Channels.TryAdd(name, this))
         {
             throw new InvalidOperationException($"The channel '{name}' is already open on this node.");
@@ -122,27 +120,19 @@ public sealed class NodeChannel : IAsyncDisposable
     /// <summary>
     /// Returns the messages received since the channel was opened, and notifications when a node becomes reachable or unreachable.
     /// </summary>
-    /// <inheritdoc cref="Subscription{TState,TDiff}.Diffs" path="/remarks"/>
-    /// <exception cref="TrackerStoppedException">The tracker stopped.</exception>
-    public IAsyncEnumerable<NodeMessage> Messages(CancellationToken cancellationToken = default) =>
-        _deadline.Apply(ReadAllAsync(CancellationToken.None), Fail, cancellationToken);
-
-    /// <summary>Reads without the <see cref="ReadDeadline"/>, for readers that the host does not wait for.</summary>
-    internal async IAsyncEnumerable<NodeMessage> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    /// <inheritdoc cref="MessageSubscription.Messages" path="/remarks|/exception"/>
+    public async IAsyncEnumerable<NodeMessage> Messages([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        while (await _messages.Reader.WaitForMoreAsync(cancellationToken).ConfigureAwait(false))
+        await foreach (var message in _messages.Reader.ReadUntilCanceledAsync(cancellationToken).ConfigureAwait(false))
         {
-            while (_messages.Reader.TryRead(out var message))
+            try
             {
-                try
-                {
-                    yield return message;
-                }
-                finally
-                {
-                    // Also runs if the reader stops enumerating after this message.
-                    Handled(message);
-                }
+                yield return message;
+            }
+            finally
+            {
+                // Also runs if the reader stops enumerating after this message.
+                Handled(message);
             }
         }
     }

@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace PresenceTracker.Subscriptions;
 
 /// <summary>
-/// Ends the application's subscriptions on a node that has withdrawn. The node waits for the host's requests and services, so a loop that
-/// in turn waits for the node would make the shutdown last until its timeout.
+/// Ends the application's subscriptions to presences on a node that has withdrawn. The node waits for the host's requests and services, so
+/// a loop that in turn waits for the node would make the shutdown last until its timeout. Loops over messages go on, to lose none.
 /// </summary>
 /// <remarks>
 /// The host cancels a worker's token only after the last request, and reports any exception but a cancellation as the worker's failure.

@@ -16,6 +16,39 @@ internal static class ShutdownAwareReads
         return more.IsCompletedSuccessfully || !cancellationToken.CanBeCanceled ? more : AwaitAsync(more, cancellationToken);
     }
 
+    /// <summary>
+    /// After a cancellation, returns the items that are queued at that moment, and then throws. A worker thus loses nothing when its host
+    /// stops it, and a reader that never catches up still ends.
+    /// </summary>
+    public static async IAsyncEnumerable<T> ReadUntilCanceledAsync<T>(
+        this ChannelReader<T> items,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        while (!cancellationToken.IsCancellationRequested)
+        {
+            if (items.TryRead(out var item))
+            {
+                yield return item;
+                continue;
+            }
+
+            try
+            {
+                if (!await items.WaitForMoreAsync(cancellationToken).ConfigureAwait(false))
+                    yield break;
+            }
+            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+            {
+                // An item may have arrived just before the cancellation.
+            }
+        }
+
+        for (var queued = items.Count; queued > 0 && items.TryRead(out var item); queued--)
+            yield return item;
+        cancellationToken.ThrowIfCancellationRequested();
+    }
+
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private static async ValueTask<bool> AwaitAsync(ValueTask<bool> more, CancellationToken cancellationToken)
     {

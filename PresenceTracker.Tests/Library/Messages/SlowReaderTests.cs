@@ -121,6 +121,6 @@ public sealed class SlowReaderTests
             new NodeId("self:1", new Incarnation(1, 1)),
             _clock
         );
-        return new NodeChannel("slow", runtime, runtime.Messages, runtime.ReadDeadline);
+        return new NodeChannel("slow", runtime, runtime.Messages);
     }
 }
