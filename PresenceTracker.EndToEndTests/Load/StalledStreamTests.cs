@@ -13,7 +13,9 @@ public sealed class StalledStreamTests(ITestOutputHelper output)
     private const string Room = "room:1";
     private const string Lagged = "presence.subscriptions.lagged";
     private const int Burst = 25;
-    private const int DefaultQueueDiffs = 1_024;
+
+    // Both queues fill up before a stream reaches its limit in bytes.
+    private const int LongQueueDiffs = 1_024;
     private const int ShortQueueDiffs = 64;
 
     // A change takes about 6 KB in a stream. Unbounded queues would retain about 10 KB for each, or 50 MB for the flood.
@@ -32,7 +34,7 @@ public sealed class StalledStreamTests(ITestOutputHelper output)
     [Fact]
     public async Task Stalled_streams_neither_block_others_nor_grow_memory_during_a_flood()
     {
-        await using var app = _app = await HubApp.StartAsync(add: FreezeClock);
+        await using var app = _app = await HubApp.StartAsync($"presence.subscriber-queue = {LongQueueDiffs}", add: FreezeClock);
         using var metrics = new MeterProbe(app.Tracker.Self.Address);
         using var stalled = await UnreadEventStream.OpenAsync(app.Url, Room);
         using var alsoStalled = await UnreadEventStream.OpenAsync(app.Url, Room);
@@ -47,7 +49,7 @@ public sealed class StalledStreamTests(ITestOutputHelper output)
         Figures.Print(output, $"with two stalled streams, the heap grew by {grown:F1} MB in {FloodChanges} changes");
         Assert.True(grown <= HeapGrowthMegabytesMax, $"The heap grew by {grown:F1} MB.");
         Assert.Equal(2, metrics.Read(Lagged));
-        await AssertCatchesUpAsync(stalled, metrics, DefaultQueueDiffs, changesToOverflow);
+        await AssertCatchesUpAsync(stalled, metrics, LongQueueDiffs, changesToOverflow);
     }
 
     [Fact]

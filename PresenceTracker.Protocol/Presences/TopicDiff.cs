@@ -32,6 +32,7 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
         Events.Where(e => e.Kind == PresenceEventKind.Updated).Select(e => (e.Previous!, e.Presence));
 
     /// <summary>The keys whose first presence joined: users who were not in the topic before, on any device.</summary>
+    /// <remarks>A user who has both joined and left within this diff is only in <see cref="Events"/>.</remarks>
     public IEnumerable<string> KeysJoined =>
         Events.Select(e => e.Presence.Key).Distinct(StringComparer.Ordinal).Where(key => !Before.Contains(key) && After.Contains(key));
 

@@ -40,7 +40,7 @@ internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys,
             var (online, applied) = (_subscription!.TakeSnapshot(), hiddenKeys.Current);
             await source.SendAsync(FeedMessage.KeysState(applied.Filter(online))).ConfigureAwait(false);
             await foreach (
-                var (diff, hidden) in hiddenKeys.MergeWith(_subscription.ReadAllAsync(), applied, _end.Token).ConfigureAwait(false)
+                var (diff, hidden) in hiddenKeys.MergeWith(_subscription.ReadBatchedAsync(), applied, _end.Token).ConfigureAwait(false)
             )
             {
                 if (_end.IsCancellationRequested)

@@ -70,7 +70,7 @@ internal sealed class NodeRuntime : INodeContext
 
     /// <summary>What a new subscription needs to attach to this node.</summary>
     public SubscriptionSource Subscriptions =>
-        new(this[Part.Publisher], Settings.SubscriberQueue, WhenTerminated, () => Terminated.IsCompleted, ReadDeadline);
+        new(this[Part.Publisher], new(Settings.SubscriberQueue), WhenTerminated, () => Terminated.IsCompleted, ReadDeadline);
 
     public NodeLifecycle Lifecycle { get; }
 

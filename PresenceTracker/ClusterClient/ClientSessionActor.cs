@@ -135,7 +135,7 @@ internal sealed class ClientSessionActor : ReceiveActor
                 await SendAsync(isLast ? NewsKind.EndOfState : NewsKind.PartOfState, part).ConfigureAwait(false);
             }
 
-            await foreach (var diff in subscription.ReadAllAsync(cancellation).ConfigureAwait(false))
+            await foreach (var diff in subscription.ReadBatchedAsync(cancellation).ConfigureAwait(false))
             {
                 foreach (var (part, _) in EventChunks.Of(diff.Events))
                 {

@@ -186,8 +186,8 @@ public sealed partial class PresenceSettings
     public TimeSpan? LastSeenRetention { get; }
 
     /// <summary>
-    /// The maximum number of diffs (batches of presence changes) queued for one subscriber. A subscriber that falls further behind skips to
-    /// the current state. 1 to 1,000,000. Default: 1,024.
+    /// The maximum number of events queued for one subscriber, unless they are in fewer than 1,024 diffs (batches of changes). A subscriber
+    /// that falls further behind skips to the current state. 1 to 1,000,000. Default: 10,000.
     /// </summary>
     public int SubscriberQueue { get; }
 

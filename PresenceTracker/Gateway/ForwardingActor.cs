@@ -60,7 +60,7 @@ internal sealed class ForwardingActor : ReceiveActor
                 var changes = await tracker.SubscribeAsync(subscribe.Topic, cancellationToken).ConfigureAwait(false);
                 await using var lifetime = changes.ConfigureAwait(false);
                 await SendAsync(changes.TakeSnapshot()).ConfigureAwait(false);
-                await foreach (var diff in changes.ReadAllAsync(cancellationToken).ConfigureAwait(false))
+                await foreach (var diff in changes.ReadBatchedAsync(cancellationToken).ConfigureAwait(false))
                     await SendAsync(diff).ConfigureAwait(false);
             }
         }

@@ -166,7 +166,9 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
     public async Task<Subscription> SubscribeAsync(string topic, CancellationToken cancellationToken = default)
     {
         _settings.CheckTopic(topic);
-        var source = new SubscriptionSource(_following, _settings.SubscriberQueue, WhenStopped, () => _stopped.IsCancellationRequested);
+        var source = new SubscriptionSource(_following, new(_settings.SubscriberQueue), WhenStopped, () =>
+            _stopped.IsCancellationRequested
+        );
         var subscription = new Subscription(topic, source, _following);
         await subscription.BeginAsync(cancellationToken).ConfigureAwait(false);
         return subscription;

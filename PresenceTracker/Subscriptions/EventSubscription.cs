@@ -8,8 +8,8 @@ namespace PresenceTracker.Subscriptions;
 /// A subscription to all topics with a given prefix: a snapshot, followed by every event. Dispose the subscription to cancel it.
 /// </summary>
 /// <remarks>
-/// Events are ordered within each topic. As with <see cref="Subscription"/>, a reader that falls behind skips to the current state, and the
-/// leaves that it missed have the reason <see cref="LeaveReason.Unobserved"/>.
+/// Events are ordered within each topic. A reader that falls behind by more than <c>presence.subscriber-queue</c> events of one shard skips
+/// to the current state, and the leaves that it missed have the reason <see cref="LeaveReason.Unobserved"/>.
 /// </remarks>
 public sealed class EventSubscription : IAsyncDisposable
 {

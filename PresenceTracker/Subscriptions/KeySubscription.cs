@@ -22,7 +22,25 @@ public sealed class KeySubscription : Subscription<ImmutableSortedSet<string>, K
     private protected override ImmutableSortedSet<string> After(ImmutableSortedSet<string> before, KeyDiff diff) =>
         before.Union(diff.CameOnline).Except(diff.WentOffline);
 
-    private protected override bool IsEmpty(KeyDiff diff) => diff.CameOnline.Count == 0 && diff.WentOffline.Count == 0;
+    private protected override bool IsEmpty(KeyDiff diff) => CountEvents(diff) == 0;
+
+    private protected override int CountEvents(KeyDiff diff) => diff.CameOnline.Count + diff.WentOffline.Count;
+
+    // A diff cannot say in which order a key came and went, so it ends before a key changes again.
+    private protected override KeyDiff Combine(KeyDiff first)
+    {
+        List<KeyDiff> diffs = [first];
+        var changed = KeysOf(first).ToHashSet(StringComparer.Ordinal);
+        foreach (var next in ReadQueued(fits: diff => !changed.Overlaps(KeysOf(diff))))
+        {
+            diffs.Add(next);
+            changed.UnionWith(KeysOf(next));
+        }
+
+        return new KeyDiff([.. diffs.SelectMany(diff => diff.CameOnline)], [.. diffs.SelectMany(diff => diff.WentOffline)]);
+
+        static IEnumerable<string> KeysOf(KeyDiff diff) => diff.CameOnline.Concat(diff.WentOffline);
+    }
 }
 
 /// <summary>

@@ -36,5 +36,7 @@ internal sealed class ShardSubscription(int shard, SubscriptionSource source, IA
 
     private protected override bool IsEmpty(ShardDiff diff) => !diff.Topics.Any(HasChanges);
 
+    private protected override int CountEvents(ShardDiff diff) => diff.Topics.Sum(static topic => topic.Events.Length);
+
     private static bool HasChanges(TopicDiff diff) => !diff.Events.IsEmpty || !diff.Exchanged.IsEmpty;
 }

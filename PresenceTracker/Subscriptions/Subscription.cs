@@ -41,6 +41,18 @@ public sealed class Subscription : Subscription<TopicView, TopicDiff>
 
     private protected override bool IsEmpty(TopicDiff diff) => diff.Events.IsEmpty;
 
+    private protected override int CountEvents(TopicDiff diff) => diff.Events.Length;
+
+    private protected override TopicDiff Combine(TopicDiff first)
+    {
+        List<TopicDiff> diffs = [first, .. ReadQueued(fits: _ => true)];
+        return new TopicDiff(first.Before, diffs[^1].After, [.. diffs.SelectMany(diff => diff.Events)])
+        {
+            Exchanged = [.. diffs.SelectMany(diff => diff.Exchanged)],
+            Moves = [.. diffs.SelectMany(diff => diff.Moves)],
+        };
+    }
+
     // The feeds and views read every diff and follow the current objects, so they need no memory of earlier ones.
     private protected override TopicDiff ForReader(TopicDiff diff) =>
         IncludesEmptyDiffs || (_known is null && diff.Exchanged.IsEmpty) ? diff : (_known ??= new()).Apply(diff);

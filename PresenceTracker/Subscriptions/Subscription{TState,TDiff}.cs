@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 
@@ -8,19 +9,24 @@ namespace PresenceTracker.Subscriptions;
 /// subscription to cancel it.
 /// </summary>
 /// <remarks>
-/// If a slow reader's queue overflows, the diffs that it missed are replaced by one diff to the current state. Applying the diffs still
-/// yields the correct state.
+/// A reader that is 16 or more diffs behind receives them combined, with every event. If it falls behind by more than
+/// <c>presence.subscriber-queue</c> events, the further ones are replaced by one diff to the current state. Applying the diffs still yields
+/// the correct state.
 /// </remarks>
 public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscription
     where TState : class
     where TDiff : class
 {
+    // A reader with fewer unread diffs gets them separately, because a diff's key changes omit a key that has joined and left in it.
+    private const int BehindDiffs = 16;
+
     private readonly Channel<Item> _items;
     private readonly TaskCompletionSource _snapshotReceived = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenRegistration _stopRegistration;
     private volatile Func<TDiff, IDisposable[]?>? _reserve;
     private TState? _snapshot;
     private TState? _readerState;
+    private int _queuedEvents;
     private volatile bool _isDisposed;
 
     private protected Subscription(SubscriptionSource source)
@@ -28,7 +34,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
         Source = source;
 
         // The extra slot holds the overflow marker, or the new snapshot that the reader requests after it.
-        _items = Channel.CreateBounded<Item>(new BoundedChannelOptions(source.QueueDiffsMax + 1) { SingleWriter = true });
+        _items = Channel.CreateBounded<Item>(new BoundedChannelOptions(source.Limit.EventsMax + 1) { SingleWriter = true });
         _stopRegistration = source.WhenStopped(Fail);
     }
 
@@ -38,7 +44,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
         _snapshot ?? throw new InvalidOperationException("The snapshot is no longer available, because TakeSnapshot was called.");
 
     // The overflow marker is not counted.
-    int ISubscription.Queued => Math.Min(Queued, Source.QueueDiffsMax);
+    int ISubscription.Queued => Math.Min(Queued, Source.Limit.EventsMax);
 
     /// <summary>The state after the diffs that have been read. Do not use it while waiting for the next diff.</summary>
     internal TState ReaderState => _readerState!;
@@ -79,30 +85,49 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
     /// A shard is permanently down after repeated crashes. The subscription survives a crash that the shard recovers from.
     /// </exception>
     public IAsyncEnumerable<TDiff> Diffs(CancellationToken cancellationToken = default) =>
-        Source.ReadDeadline?.Apply(ReadAllAsync(CancellationToken.None), Fail, cancellationToken) ?? ReadAllAsync(cancellationToken);
+        Source.ReadDeadline?.Apply(ReadBatchedAsync(CancellationToken.None), Fail, cancellationToken)
+        ?? ReadBatchedAsync(cancellationToken);
 
-    /// <summary>Reads without the <see cref="ReadDeadline"/>, for readers that the host does not wait for.</summary>
+    /// <summary>Like <see cref="Diffs"/> without the <see cref="ReadDeadline"/>, for readers that the host does not wait for.</summary>
+    internal async IAsyncEnumerable<TDiff> ReadBatchedAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        while (await WaitToReadAsync(cancellationToken).ConfigureAwait(false))
+        {
+            while (TryRead(out var diff))
+                yield return 1 + Queued < BehindDiffs ? diff : Combine(diff);
+        }
+    }
+
+    /// <summary>Like <see cref="ReadBatchedAsync"/>, for readers that need the state after each diff.</summary>
     internal async IAsyncEnumerable<TDiff> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        while (await _items.Reader.WaitForMoreAsync(cancellationToken).ConfigureAwait(false))
+        while (await WaitToReadAsync(cancellationToken).ConfigureAwait(false))
         {
-            while (_items.Reader.TryRead(out var item))
-            {
-                item.Release();
-                if (item.HasFallenBehind)
-                {
-                    Request();
-                    continue;
-                }
-
-                var diff = ForReader(item.Diff ?? Between(_readerState!, item.State!));
-                _readerState = item.State ?? After(_readerState!, diff);
-                if (IncludesEmptyDiffs || !IsEmpty(diff))
-                {
-                    yield return diff;
-                }
-            }
+            while (TryRead(out var diff))
+                yield return diff;
         }
+    }
+
+    /// <returns>False after the subscription has been disposed.</returns>
+    internal ValueTask<bool> WaitToReadAsync(CancellationToken cancellationToken) => _items.Reader.WaitForMoreAsync(cancellationToken);
+
+    internal bool TryRead([NotNullWhen(true)] out TDiff? diff)
+    {
+        while (TryTake(out var item))
+        {
+            if (item.HasFallenBehind)
+            {
+                Request();
+                continue;
+            }
+
+            diff = Advance(item);
+            if (IncludesEmptyDiffs || !IsEmpty(diff))
+                return true;
+        }
+
+        diff = null;
+        return false;
     }
 
     public ValueTask DisposeAsync()
@@ -112,8 +137,8 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
         if (!Source.HasStopped())
             Source.Publisher.Tell(new PublisherMessages.Unsubscribe(this), ActorRefs.NoSender);
         _items.Writer.TryComplete();
-        while (_reserve is not null && _items.Reader.TryRead(out var unread))
-            unread.Release();
+        while (_reserve is not null && TryTake(out _)) { }
+
         return ValueTask.CompletedTask;
     }
 
@@ -143,7 +168,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
             return;
         }
 
-        _items.Writer.TryWrite(new Item(null, state));
+        Add(new Item(null, state));
     }
 
     /// <summary>Queues a diff, or the overflow marker if there is no room. Only the publisher calls this.</summary>
@@ -154,12 +179,10 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
         // reader sees it right after the last diff that fit.
         var queued = _items.Reader.Count;
         var reservations =
-            queued >= Source.QueueDiffsMax ? null
+            Source.Limit.IsReached(queued, Volatile.Read(ref _queuedEvents)) ? null
             : queued > 0 && _reserve is { } reserve ? reserve(diff)
             : [];
-        var item = reservations is null ? default : new Item(diff, null, reservations);
-        if (!_items.Writer.TryWrite(item))
-            item.Release();
+        Add(reservations is null ? default : new Item(diff, null, reservations));
         return reservations is not null;
     }
 
@@ -201,8 +224,53 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
 
     private protected abstract bool IsEmpty(TDiff diff);
 
+    private protected abstract int CountEvents(TDiff diff);
+
+    /// <summary>Extends a diff of a reader that is behind with those of <see cref="ReadQueued"/>, without losing an event.</summary>
+    private protected virtual TDiff Combine(TDiff first) => first;
+
+    /// <summary>Reads the diffs that are queued now, up to an overflow or the first that does not fit.</summary>
+    private protected IEnumerable<TDiff> ReadQueued(Func<TDiff, bool> fits)
+    {
+        for (var left = Queued; left > 0 && _items.Reader.TryPeek(out var next) && next.Diff is not null && fits(next.Diff); left--)
+        {
+            // A disposal on another thread may have discarded the diff.
+            if (!TryTake(out var item) || item != next)
+                yield break;
+
+            yield return Advance(item);
+        }
+    }
+
     /// <summary>Adapts each diff to what the reader has received before. It is called in order, also for empty diffs.</summary>
     private protected virtual TDiff ForReader(TDiff diff) => diff;
+
+    private void Add(Item item)
+    {
+        Interlocked.Add(ref _queuedEvents, SizeOf(item));
+        if (!_items.Writer.TryWrite(item))
+            item.Release();
+    }
+
+    private bool TryTake(out Item item)
+    {
+        if (!_items.Reader.TryRead(out item))
+            return false;
+
+        Interlocked.Add(ref _queuedEvents, -SizeOf(item));
+        item.Release();
+        return true;
+    }
+
+    // At least 1, so that the limit also bounds the number of items.
+    private int SizeOf(Item item) => item.Diff is null ? 1 : Math.Max(1, CountEvents(item.Diff));
+
+    private TDiff Advance(Item item)
+    {
+        var diff = ForReader(item.Diff ?? Between(_readerState!, item.State!));
+        _readerState = item.State ?? After(_readerState!, diff);
+        return diff;
+    }
 
     /// <summary>A diff or a snapshot. An item with neither is the overflow marker, which makes the reader request a new snapshot.</summary>
     private readonly record struct Item(TDiff? Diff, TState? State, IDisposable[]? Reservations = null)
@@ -231,13 +299,13 @@ internal interface ISubscription
 
 /// <summary>The source of subscriptions: a node or, in a program outside the cluster, the actor that follows topics remotely.</summary>
 /// <param name="Publisher">Offers the diffs, and is notified when a subscription ends.</param>
-/// <param name="QueueDiffsMax">How many diffs may wait for one reader.</param>
+/// <param name="Limit">How much may wait for one reader.</param>
 /// <param name="WhenStopped">Registers a callback for when the source stops. Dispose the result to unregister.</param>
 /// <param name="HasStopped">Whether the source has stopped, so that nothing is left to receive messages.</param>
 /// <param name="ReadDeadline">Null outside the cluster.</param>
 internal sealed record SubscriptionSource(
     IActorRef Publisher,
-    int QueueDiffsMax,
+    QueueLimit Limit,
     Func<Action<Exception>, CancellationTokenRegistration> WhenStopped,
     Func<bool> HasStopped,
     ReadDeadline? ReadDeadline = null

@@ -25,7 +25,7 @@ public sealed class HubRoomOptions<TMeta>
     /// can reconnect.</para>
     /// <para>The calls for one connection and room run one at a time and in order, until the connection enters that room again. The new
     /// first call does not wait for a running call, and replaces the changes that were not reported yet.</para>
-    /// <para>A slow client delays no other client. If it falls <c>presence.subscriber-queue</c> batches of changes behind, it receives only
+    /// <para>A slow client delays no other client. If it falls 1,024 batches of changes behind, it receives only
     /// the net change.</para>
     /// </remarks>
     public Func<HubRecipient, HubRoom<TMeta>, Task>? OnChanged { get; set; }

@@ -1,6 +1,7 @@
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs.Clients;
 using PresenceTracker.SignalR.Hubs.UserTracking;
+using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.SignalR.Hubs.Rooms;
 
@@ -24,6 +25,9 @@ internal sealed class RoomSubscriber<TMeta>(
 
     /// <summary>The argument of the last callback that has ended; null before that.</summary>
     public HubRoom<TMeta>? Latest => _latest;
+
+    // The callback shows the current members, so a longer queue would only make it later.
+    protected override QueueLimit Limit => new(base.Limit.Diffs);
 
     // A ban or a removal reaches the list a moment before it reaches the session, which then ends this subscriber.
     protected override int CountKeys(FeedChanges changes) =>

@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs.Clients;
+using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.SignalR.Hubs.UserTracking;
 
@@ -20,14 +21,19 @@ internal abstract class CallbackSubscriber<TBatch>(TopicFeed feed, HubClient cli
     private static readonly TimeSpan CallbackTimeout = TimeSpan.FromSeconds(30);
 
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Channel<TBatch?> _batches = Channel.CreateBounded<TBatch?>(client.Session.Tracker.Settings.SubscriberQueue);
+    private readonly Channel<(TBatch? Batch, int Keys)> _batches = Channel.CreateBounded<(TBatch?, int)>(
+        client.Session.Tracker.Settings.SubscriberQueue
+    );
     private readonly CallbackSource _source = new(client.Connection, client.Session.Outbox, feed.Topic);
     private TopicView? _snapshot;
+    private int _queuedKeys;
 
     /// <summary>Completes when the first list has been determined, or the subscriber has ended.</summary>
     public Task Started => _started.Task;
 
     public override int Queued => _batches.Reader.Count;
+
+    protected virtual QueueLimit Limit => new(client.Session.Tracker.Settings.SubscriberQueue);
 
     private HubRecipient Recipient => field ??= new(client, _source, services);
 
@@ -85,15 +91,18 @@ internal abstract class CallbackSubscriber<TBatch>(TopicFeed feed, HubClient cli
         if (changes.IsUnshared && keys > UnsharedBatchKeysMax)
             return false;
 
-        if (keys == 0 || _batches.Writer.TryWrite(BatchOf(changes)))
+        if (keys == 0 || (!Limit.IsReached(Queued, _queuedKeys) && _batches.Writer.TryWrite((BatchOf(changes), keys))))
+        {
+            _queuedKeys += keys;
             return true;
+        }
 
         Feed.Metrics.Lagged();
         return false;
     }
 
     // Null wakes the loop. If the queue is full, the loop is running anyway.
-    protected sealed override void ScheduleCatchUp() => _batches.Writer.TryWrite(null);
+    protected sealed override void ScheduleCatchUp() => _batches.Writer.TryWrite((null, 0));
 
     // Waits neither for the application's callback nor for a slow client, whose connection has other uses.
     protected sealed override Task StopSendingAsync()
@@ -130,7 +139,10 @@ internal abstract class CallbackSubscriber<TBatch>(TopicFeed feed, HubClient cli
     {
         lock (Gate)
         {
-            if (_batches.Reader.TryRead(out batch))
+            var hasTaken = _batches.Reader.TryRead(out var next);
+            batch = next.Batch;
+            _queuedKeys -= next.Keys;
+            if (hasTaken)
                 return true;
             if (!IsBehind)
                 return false;

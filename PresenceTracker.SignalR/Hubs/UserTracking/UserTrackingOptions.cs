@@ -8,7 +8,7 @@ namespace PresenceTracker;
 /// calls for one client run one at a time and in order, starting after the hub's <c>OnConnectedAsync</c>. If a callback throws, the
 /// exception is logged and the client misses that event. If a callback hangs for 30 seconds, its client is disconnected, and can
 /// reconnect.</para>
-/// <para>A slow client delays no other client. If it falls <c>presence.subscriber-queue</c> batches of changes behind, it receives only
+/// <para>A slow client delays no other client. If it falls <c>presence.subscriber-queue</c> changes behind, it receives only
 /// the net change.</para>
 /// </remarks>
 public sealed class UserTrackingOptions

@@ -37,13 +37,15 @@ internal static class Expect
     /// <returns>The number of events read, including that one.</returns>
     public static async Task<int> CountUntilAsync(this Subscription subscription, string meta)
     {
-        var changes = 1;
-        while ((await subscription.NextEventAsync()).Presence.Meta.ToString() != meta)
+        for (var changes = 0; ; )
         {
-            changes++;
+            foreach (var change in (await subscription.NextAsync()).Events)
+            {
+                changes++;
+                if (change.Presence.Meta.ToString() == meta)
+                    return changes;
+            }
         }
-
-        return changes;
     }
 
     /// <summary>Polls a condition for which there is no event.</summary>

@@ -55,7 +55,7 @@ public sealed class PresenceSettingsTests
             { nameof(PresenceSettings.FlushWindow), "00:00:00.0050000", "flush-window = 0 ms", "00:00:00" },
             { nameof(PresenceSettings.RemovedAfter), "00:20:00", "removed-after = 10 s", "00:00:10" },
             { nameof(PresenceSettings.LeaveGrace), "00:00:03", "leave-grace = 0 s", "00:00:00" },
-            { nameof(PresenceSettings.SubscriberQueue), "1024", "subscriber-queue = 1", "1" },
+            { nameof(PresenceSettings.SubscriberQueue), "10000", "subscriber-queue = 1", "1" },
             { nameof(PresenceSettings.OperationLogBytesMax), "1048576", "operation-log-size = 64 KiB", "65536" },
             { nameof(PresenceSettings.MembershipKind), "auto", "membership.kind = own", "own" },
             { nameof(PresenceSettings.MembershipPreset), "lan", "membership.preset = wan", "wan" },

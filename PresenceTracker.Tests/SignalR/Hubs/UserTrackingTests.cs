@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Access;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Hubs;
 
@@ -138,6 +139,54 @@ public sealed class UserTrackingTests : WebServerTest
 
         Task Send(HubRecipient client, string name, string user) =>
             client.UserId == "slow" ? client.SendAsync(name, user, filler) : client.SendAsync(name, user);
+    }
+
+    [Fact]
+    public async Task A_callback_that_is_more_than_a_thousand_batches_behind_is_called_for_every_change()
+    {
+        const int Visits = 600;
+        var resumed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var app = await StartAsync(
+            NoGrace,
+            add: services =>
+                services
+                    .AddSingleton<TimeProvider>(new FakeTimeProvider())
+                    .Configure<PresenceHubOptions>(hub => hub.DiffWindowMax = TimeSpan.Zero),
+            configure: options =>
+            {
+                options.OnUserList = null;
+                options.OnUserOnline = (client, user) => SendAsync(client, "online", user);
+                options.OnUserOffline = (client, user) => SendAsync(client, "offline", user);
+            }
+        );
+        var slow = await ConnectAsync(app, "slow");
+        var fast = await ConnectAsync(app, user: null);
+        foreach (var client in new[] { slow, fast })
+        {
+            await client.Connection.InvokeAsync("Echo", "connected").InTime();
+            await client.ReceivesAsync("echo connected");
+        }
+
+        var owner = Owner.Lease(TimeSpan.FromHours(1));
+        for (var visit = 0; visit < Visits; visit++)
+        {
+            await app.Tracker.TrackAsync(Topic, "bob", owner);
+            await fast.ReceivesAsync("online bob");
+            await app.Tracker.UntrackAsync(Topic, "bob", owner);
+            await fast.ReceivesAsync("offline bob");
+        }
+
+        resumed.SetResult();
+        await slow.ReceivesAsync([.. Enumerable.Repeat<string[]>(["online bob", "offline bob"], Visits).SelectMany(pair => pair)]);
+
+        async Task SendAsync(HubRecipient client, string name, string user)
+        {
+            if (user != "bob")
+                return;
+            if (client.UserId == "slow")
+                await resumed.Task;
+            await client.SendAsync(name, user);
+        }
     }
 
     [Fact]
