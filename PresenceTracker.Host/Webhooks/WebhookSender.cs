@@ -10,7 +10,6 @@ using System.Text.Json;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Handlers;
 using PresenceTracker.Host.Http;
-using PresenceTracker.Host.Webhooks;
 using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Host;
@@ -131,6 +130,12 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
         }
     }
 
+    async Task<BatchResult> IEventReceiver.SendAsync(
+        IReadOnlyList<HandlerEvent> events,
+        bool isRetry,
+        CancellationToken cancellationToken
+    ) => new(Postponed: [], Dropped: await SendAsync(events, isRetry, cancellationToken) ? [] : [.. Enumerable.Range(0, events.Count)]);
+
     public async Task<bool> ResetAsync(DateTimeOffset before, bool isRetry, CancellationToken cancellationToken) =>
         await PostAsync(1, json => EventJson.WriteReset(json, before), isRetry, cancellationToken) == Outcome.Delivered;
 
@@ -144,7 +149,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
     {
         var body = BodyOf(write);
         var id = $"msg_{Guid.NewGuid():N}";
-        var retries = new WebhookRetries(_clock);
+        var retries = new RetrySchedule(_clock);
         for (var isFirst = true; await WaitUntilAllowedAsync(cancellationToken); isFirst = false)
         {
             var (error, status) = await TryPostAsync(id, body, cancellationToken);
@@ -182,8 +187,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             if (isFirst)
                 LogFailed(_origin, error);
 
-            // With jitter, because all nodes may have failed at the same moment.
-            await Task.Delay(backoff * (0.5 + (Random.Shared.NextDouble() / 2)), _clock, cancellationToken);
+            await Task.Delay(RetrySchedule.WithJitter(backoff), _clock, cancellationToken);
         }
 
         // With isRetry, the batch stands in for events that were dropped earlier, and those have already been counted.
@@ -243,7 +247,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
         if ((header?.Delta ?? header?.Date - _clock.GetUtcNow()) is not { Ticks: > 0 } asked)
             return null;
 
-        var pause = asked < WebhookRetries.RetryTime ? asked : WebhookRetries.RetryTime;
+        var pause = asked < RetrySchedule.RetryTime ? asked : RetrySchedule.RetryTime;
         lock (_gate)
             _pausedUntilTicks = Math.Max(_pausedUntilTicks, (Now + pause).Ticks);
         return pause;

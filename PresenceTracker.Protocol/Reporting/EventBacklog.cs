@@ -12,6 +12,7 @@ internal sealed class EventBacklog(UnstableReports unstable)
     private readonly LinkedList<Entry> _entries = [];
     private readonly LookupTable<string, LinkedListNode<Entry>> _coalescing = new();
     private MonotonicTime? _inFlightSince;
+    private int _postponed; // The number of entries at the front that the previous batch has returned.
 
     public long Bytes { get; private set; }
 
@@ -70,7 +71,9 @@ internal sealed class EventBacklog(UnstableReports unstable)
     {
         List<KeyEvent> batch = [];
         var since = OldestSince;
-        while (batch.Count < ReportingOptions.BatchMax && _entries.First is { } node)
+        var countMax = Math.Min(_postponed + ReportingOptions.BatchMax, ReportingOptions.PostponedMax);
+        _postponed = 0;
+        while (batch.Count < countMax && _entries.First is { } node)
         {
             if (node.Value is NetChange change)
             {
@@ -99,7 +102,14 @@ internal sealed class EventBacklog(UnstableReports unstable)
         return batch;
     }
 
-    public void Complete() => _inFlightSince = null;
+    /// <param name="postponed">The events of the batch that the next one must start with.</param>
+    public void Complete(IReadOnlyList<KeyEvent> postponed)
+    {
+        foreach (var report in postponed.Reverse())
+            Bytes += _entries.AddFirst(new Single(report) { Since = _inFlightSince!.Value }).Value.Bytes;
+        _postponed += postponed.Count;
+        _inFlightSince = null;
+    }
 
     private LinkedListNode<Entry> Add(Entry entry)
     {

@@ -65,19 +65,24 @@ internal sealed class EventDispatch(ReportingOptions options, ulong process, Uns
     }
 
     /// <returns>False if the batch failed and the dropped keys now exceed the size limit. They are then all forgotten.</returns>
-    public bool Complete(int shard, bool isDelivered, MonotonicTime now, List<ReportingEffect> effects)
+    public bool Complete(ReportingInput.BatchCompleted completed, MonotonicTime now, List<ReportingEffect> effects)
     {
-        var lane = _lanes[shard];
-        var batch = lane.InFlight ?? throw new InvariantViolationException($"Shard {shard} has no batch in flight.");
+        var lane = _lanes[completed.Shard];
+        var batch = lane.InFlight ?? throw new InvariantViolationException($"Shard {completed.Shard} has no batch in flight.");
         lane.InFlight = null;
-        lane.Backlog.Complete();
-        if (isDelivered)
+        lane.Backlog.Complete(completed.Postponed);
+        if (completed.Postponed.Count == batch.Events.Count)
+            return true;
+
+        if (completed.IsDelivered)
         {
             if (batch.IsRetry)
                 lane.Dropped.Accepted();
             Array.ForEach(_lanes, other => other.HasReceiverWorked = true);
             return true;
         }
+
+        batch = batch with { Events = completed.Dropped ?? batch.Events };
 
         // Give up a key whose retries keep failing on their own while the receiver accepts other batches: that key is the cause.
         var first = batch.Events[0].Presence;

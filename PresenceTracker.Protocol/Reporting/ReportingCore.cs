@@ -135,8 +135,8 @@ public sealed class ReportingCore
             case ReportingInput.PortClosed(var address): // A node refuses connections, so its process has ended.
                 _monitor.OnPortClosed(address);
                 break;
-            case ReportingInput.BatchCompleted(var shard, var isDelivered):
-                CompleteBatch(shard, isDelivered, effects);
+            case ReportingInput.BatchCompleted completed:
+                CompleteBatch(completed, effects);
                 break;
             case ReportingInput.ResetCompleted(var isDelivered):
                 CompleteReset(isDelivered);
@@ -246,14 +246,14 @@ public sealed class ReportingCore
             effects.Add(reset);
     }
 
-    /// <param name="shard">Topics are hashed into shards. Each shard has its own queue, and one batch in flight.</param>
-    private void CompleteBatch(int shard, bool isDelivered, List<ReportingEffect> effects)
+    private void CompleteBatch(ReportingInput.BatchCompleted completed, List<ReportingEffect> effects)
     {
         // A reset does not wait for the batches in flight. If this one arrived after a newer reset, its old joins put users online whose
         // leaves the reset has replaced. Correct those keys, even if the delivery seemed to fail.
-        _keys.PlanCorrectionOfOvertaken(_dispatch.InFlightOf(shard), resetAt: _reset.Latest);
+        var sent = _dispatch.InFlightOf(completed.Shard);
+        _keys.PlanCorrectionOfOvertaken(completed.Postponed.Count == 0 ? sent : sent.Except(completed.Postponed), resetAt: _reset.Latest);
 
-        if (!_dispatch.Complete(shard, isDelivered, _clock.Now, effects))
+        if (!_dispatch.Complete(completed, _clock.Now, effects))
             _resets.OnDroppedKeysEvicted();
     }
 

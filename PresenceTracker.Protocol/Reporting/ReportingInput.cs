@@ -28,7 +28,14 @@ public abstract record ReportingInput
 
     /// <summary>The answer to <see cref="ReportingEffect.Send"/>, which delivers a batch of events.</summary>
     /// <param name="IsDelivered">False if the retries ran out.</param>
-    public sealed record BatchCompleted(int Shard, bool IsDelivered) : ReportingInput;
+    public sealed record BatchCompleted(int Shard, bool IsDelivered) : ReportingInput
+    {
+        /// <summary>The events that a handler will retry, and the later ones of their keys. The next batch starts with them.</summary>
+        internal IReadOnlyList<KeyEvent> Postponed { get; init; } = [];
+
+        /// <summary>The events whose retries ran out, unless <c>IsDelivered</c>; null for the whole batch.</summary>
+        internal IReadOnlyList<KeyEvent>? Dropped { get; init; }
+    }
 
     /// <summary>The answer to <see cref="ReportingEffect.SendReset"/>, which makes the webhook or handler rebuild its state.</summary>
     /// <param name="IsDelivered">False if the retries ran out.</param>

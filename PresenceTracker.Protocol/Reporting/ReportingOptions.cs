@@ -11,8 +11,11 @@ namespace PresenceTracker.Protocol.Reporting;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReportingOptions(string Name, string Owner, int ShardCount, TimeSpan ProtocolPeriod)
 {
-    /// <summary>The maximum number of events in a batch.</summary>
+    /// <summary>The maximum number of new events in a batch.</summary>
     public const int BatchMax = 100;
+
+    /// <summary>How many events of a shard can wait for a handler's retries before all later ones wait too.</summary>
+    internal const int PostponedMax = 500;
 
     /// <summary>How often the core must receive <see cref="ReportingInput.Tick"/>.</summary>
     public static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);

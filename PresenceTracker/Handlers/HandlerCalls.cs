@@ -1,60 +1,164 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Protocol.Reporting;
 using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Handlers;
 
-/// <summary>Calls one handler and logs its exceptions. An event on which the handler throws counts as delivered.</summary>
+/// <summary>
+/// Calls one handler, and retries a call that throws on a webhook's <see cref="RetrySchedule"/>. Only the later events of the same key wait
+/// for a retry, so that an event on which the handler always throws does not block a shard. Thread-safe.
+/// </summary>
 internal sealed class HandlerCalls(IPresenceHandler handler, TimeProvider time, ILogger logger) : IEventReceiver
 {
     private readonly LogThrottle _traces = new(time);
     private readonly ReportedPresences _reported = new();
+    private readonly ConcurrentDictionary<(string Topic, string Key), Retry> _retries = [];
     private long _deliveredCount;
+
+    private enum Outcome
+    {
+        Delivered,
+        Postponed,
+        Dropped,
+    }
 
     public long DeliveredCount => Volatile.Read(ref _deliveredCount);
 
     public string Name { get; } = ScopedHandler.TypeOf(handler).Name;
 
-    public async Task HandleAsync(HandlerEvent next, CancellationToken cancellationToken)
-    {
-        try
-        {
-            await handler.HandleAsync(next.Change, next.Key, cancellationToken).ConfigureAwait(false);
-        }
-        catch (Exception error) when (error is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
-        {
-            // A database outage fails thousands of events. Each is logged, but only a few with a stack trace.
-            var trace = _traces.ShouldLog($"{error.GetType()}") ? error : null;
-            var presence = LogText.Escape($"{next.Change.Presence}");
-            HandlerLog.EventFailed(logger, trace, Name, next.Change.Kind, presence, LogText.Escape(error.Message));
-        }
-    }
+    private TimeSpan Now => time.GetElapsedTime(0);
+
+    /// <summary>Attempts each event of one shard that is due. If all must wait, pauses briefly, so that the caller can loop.</summary>
+    /// <param name="events">Starts with the postponed events of the previous call.</param>
+    public Task<BatchResult> HandleAsync(IReadOnlyList<HandlerEvent> events, CancellationToken cancellationToken) =>
+        DeliverAsync(events, next => AttemptAsync(next, cancellationToken), cancellationToken);
 
     public void Observe(TopicDiff diff) => _reported.Observe(diff);
 
-    public async Task<bool> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken)
+    public Task<BatchResult> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken)
     {
-        foreach (var next in events)
+        return DeliverAsync(events, ReportAsync, cancellationToken);
+
+        async ValueTask<Outcome> ReportAsync(HandlerEvent next)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            await HandleAsync(next with { Change = _reported.Deliver(next.Change) }, cancellationToken).ConfigureAwait(false);
-            Interlocked.Increment(ref _deliveredCount);
-        }
+            next = next with { Change = _reported.Deliver(next.Change) };
+            if (!isRetry)
+                return await AttemptAsync(next, cancellationToken).ConfigureAwait(false);
 
-        return true;
+            return await TryCallAsync(next, cancellationToken).ConfigureAwait(false) is null ? Outcome.Delivered : Outcome.Dropped;
+        }
     }
 
     public async Task<bool> ResetAsync(DateTimeOffset before, bool isRetry, CancellationToken cancellationToken)
     {
-        try
+        var schedule = new RetrySchedule(time);
+        for (var isFirst = !isRetry; ; isFirst = false)
         {
-            await handler.ResetAsync(before, cancellationToken).ConfigureAwait(false);
+            try
+            {
+                await handler.ResetAsync(before, cancellationToken).ConfigureAwait(false);
+                return true;
+            }
+            catch (Exception error) when (IsFailure(error, cancellationToken))
+            {
+                if (isFirst)
+                    HandlerLog.ResetFailed(logger, error, Name);
+            }
+
+            if (isRetry || schedule.Next(isRejection: false) is not { } backoff)
+                return false;
+
+            await Task.Delay(RetrySchedule.WithJitter(backoff), time, cancellationToken).ConfigureAwait(false);
         }
-        catch (Exception error) when (error is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
+    }
+
+    private static bool IsFailure(Exception error, CancellationToken cancellationToken) =>
+        error is not OperationCanceledException || !cancellationToken.IsCancellationRequested;
+
+    private static (string Topic, string Key) KeyOf(HandlerEvent next) => (next.Change.Presence.Topic, next.Change.Presence.Key);
+
+    private async Task<BatchResult> DeliverAsync(
+        IReadOnlyList<HandlerEvent> events,
+        Func<HandlerEvent, ValueTask<Outcome>> attempt,
+        CancellationToken cancellationToken
+    )
+    {
+        List<int> postponed = [];
+        List<int> dropped = [];
+        HashSet<(string, string)> waitingKeys = [];
+        for (var index = 0; index < events.Count; index++)
         {
-            HandlerLog.ResetFailed(logger, error, Name);
+            // The limit spares a database that is down the retries of every key of a large diff.
+            var mustWait = postponed.Count >= ReportingOptions.PostponedMax || waitingKeys.Contains(KeyOf(events[index]));
+            var outcome = mustWait ? Outcome.Postponed : await attempt(events[index]).ConfigureAwait(false);
+            if (outcome == Outcome.Dropped)
+                dropped.Add(index);
+            if (outcome == Outcome.Postponed)
+                postponed.Add(index);
+            if (outcome == Outcome.Postponed && !mustWait)
+                waitingKeys.Add(KeyOf(events[index]));
         }
 
-        return true;
+        // Only now, so that the events that waited behind a dropped one got a single attempt, and not an hour each.
+        foreach (var key in dropped.Select(index => KeyOf(events[index])).Except(waitingKeys))
+            _retries.TryRemove(key, out _);
+
+        if (events.Count > 0 && postponed.Count == events.Count)
+            await Task.Delay(RetrySchedule.BackoffMin, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return new BatchResult(postponed, dropped);
     }
+
+    private async ValueTask<Outcome> AttemptAsync(HandlerEvent next, CancellationToken cancellationToken)
+    {
+        var key = KeyOf(next);
+        if (_retries.TryGetValue(key, out var retry) && Now < retry.Due)
+            return Outcome.Postponed;
+
+        if (await TryCallAsync(next, cancellationToken).ConfigureAwait(false) is not { } error)
+        {
+            if (retry is not null)
+                _retries.TryRemove(key, out _);
+            return Outcome.Delivered;
+        }
+
+        var schedule = retry?.Schedule ?? new RetrySchedule(time);
+        if (schedule.Next(isRejection: false) is not { } backoff)
+        {
+            Log(HandlerLog.EventDropped, next, error);
+            return Outcome.Dropped;
+        }
+
+        if (retry is null)
+            Log(HandlerLog.EventFailed, next, error);
+        _retries[key] = new Retry(schedule, Now + RetrySchedule.WithJitter(backoff));
+        return Outcome.Postponed;
+    }
+
+    /// <returns>What the handler has thrown; null on success.</returns>
+    private async ValueTask<Exception?> TryCallAsync(HandlerEvent next, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await handler.HandleAsync(next.Change, next.Key, cancellationToken).ConfigureAwait(false);
+            Interlocked.Increment(ref _deliveredCount);
+            return null;
+        }
+        catch (Exception error) when (IsFailure(error, cancellationToken))
+        {
+            return error;
+        }
+    }
+
+    private void Log(Action<ILogger, Exception?, string, PresenceEventKind, string, string> write, HandlerEvent next, Exception error)
+    {
+        // A database outage fails thousands of events. Each is logged, but only a few with a stack trace.
+        var trace = _traces.ShouldLog($"{error.GetType()}") ? error : null;
+        write(logger, trace, Name, next.Change.Kind, LogText.Escape($"{next.Change.Presence}"), LogText.Escape(error.Message));
+    }
+
+    /// <summary>The state of a key whose oldest event has failed.</summary>
+    private sealed record Retry(RetrySchedule Schedule, TimeSpan Due);
 }

@@ -24,11 +24,7 @@ internal static partial class HandlerLog
             NodeFailed(logger, handler, error.Message);
     }
 
-    [LoggerMessage(
-        5003,
-        LogLevel.Error,
-        "Handler {Handler} failed on the {Kind} event of {Presence}. The event will not be retried: {Error}"
-    )]
+    [LoggerMessage(5003, LogLevel.Warning, "Handler {Handler} failed on the {Kind} event of {Presence}, which will be retried: {Error}")]
     public static partial void EventFailed(
         ILogger logger,
         Exception? trace,
@@ -38,7 +34,20 @@ internal static partial class HandlerLog
         string error
     );
 
-    [LoggerMessage(5004, LogLevel.Error, "Handler {Handler} failed in ResetAsync. The call will not be retried.")]
+    [LoggerMessage(5011, LogLevel.Error, "Handler {Handler} still fails on the {Kind} event of {Presence}, which is dropped: {Error}")]
+    public static partial void EventDropped(
+        ILogger logger,
+        Exception? trace,
+        string handler,
+        PresenceEventKind kind,
+        string presence,
+        string error
+    );
+
+    [LoggerMessage(5012, LogLevel.Error, "This node stopped with at least {Count} events undelivered to {Handler}, from shard {Shard}.")]
+    public static partial void EventsLost(ILogger logger, int count, string handler, int shard);
+
+    [LoggerMessage(5004, LogLevel.Warning, "Handler {Handler} failed in ResetAsync. The call will be retried, and events wait for it.")]
     public static partial void ResetFailed(ILogger logger, Exception trace, string handler);
 
     [LoggerMessage(

@@ -12,11 +12,15 @@ internal interface IEventReceiver
     void Observe(TopicDiff diff) { }
 
     /// <param name="isRetry">Whether the events replace ones whose delivery failed, so that one attempt is enough.</param>
-    /// <returns>False if the events could not be delivered.</returns>
-    Task<bool> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken);
+    Task<BatchResult> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken);
 
     /// <summary>Asks the webhook or handler to discard what was reported before this time. A join for every presence follows.</summary>
     /// <param name="isRetry">Whether it replaces a reset whose delivery failed, so that one attempt is enough.</param>
     /// <returns>False if the reset could not be delivered.</returns>
     Task<bool> ResetAsync(DateTimeOffset before, bool isRetry, CancellationToken cancellationToken);
 }
+
+/// <summary>The indexes of the events of a batch that were not delivered.</summary>
+/// <param name="Postponed">The events that must come again, at the start of the next batch.</param>
+/// <param name="Dropped">The events whose retries have run out.</param>
+internal sealed record BatchResult(IReadOnlyList<int> Postponed, IReadOnlyList<int> Dropped);

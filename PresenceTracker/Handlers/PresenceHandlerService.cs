@@ -100,6 +100,7 @@ internal sealed class PresenceHandlerService(
     /// <summary>Passes the events of one shard to one handler, until the host stops or the shard stays down.</summary>
     private async Task HandleAsync(PresenceHandlerScope scope, HandlerCalls calls, int shard, Task<ShardSubscription> subscribed)
     {
+        List<HandlerEvent> waiting = [];
         try
         {
             var subscription = await subscribed.ConfigureAwait(false);
@@ -110,23 +111,24 @@ internal sealed class PresenceHandlerService(
 
             // First report this node's existing presences as joins. Compare addresses, because the id of a running node can change.
             var self = tracker.Self.Address;
-            foreach (var joined in HandlerEvent.Joins(subscription.TakeSnapshot(), self))
-                await calls.HandleAsync(joined, _end.Token).ConfigureAwait(false);
-
             var known = new KnownPresences(scope == PresenceHandlerScope.OwnNode ? self : null);
-            await foreach (var diff in subscription.ReadAllAsync(_end.Token).ConfigureAwait(false))
+            waiting.AddRange(HandlerEvent.Joins(subscription.TakeSnapshot(), self));
+            while (waiting.Count > 0 || await subscription.WaitToReadAsync(_end.Token).ConfigureAwait(false))
             {
-                var events = diff.Topics.SelectMany(topic =>
-                    known.Apply(
-                        topic,
-                        scope == PresenceHandlerScope.EveryNode
-                            ? HandlerEvent.Of(topic, diff.At)
-                            : HandlerEvent.OfNode(topic, diff.At, self)
-                    )
-                );
-                foreach (var next in events)
-                    await calls.HandleAsync(next, _end.Token).ConfigureAwait(false);
+                // Further events stay in the subscription, which handles an overflow.
+                while (waiting.Count < ReportingOptions.PostponedMax && subscription.TryRead(out var diff))
+                    waiting.AddRange(diff.Topics.SelectMany(topic => known.Apply(topic, EventsOf(topic, diff.At))));
+
+                var batch = waiting;
+                waiting = [];
+                var result = await calls.HandleAsync(batch, _end.Token).ConfigureAwait(false);
+                waiting.AddRange(result.Postponed.Select(index => batch[index]));
+                if (waiting.Count > 0)
+                    _end.Token.ThrowIfCancellationRequested();
             }
+
+            IEnumerable<HandlerEvent> EventsOf(TopicDiff topic, DateTimeOffset at) =>
+                scope == PresenceHandlerScope.EveryNode ? HandlerEvent.Of(topic, at) : HandlerEvent.OfNode(topic, at, self);
         }
         catch (Exception error)
             when (error is TrackerStoppedException or ShardUnavailableException
@@ -134,6 +136,8 @@ internal sealed class PresenceHandlerService(
             )
         {
             HandlerLog.Ended(logger, calls.Name, shard, error, tracker);
+            if (waiting.Count > 0)
+                HandlerLog.EventsLost(logger, waiting.Count, calls.Name, shard);
         }
     }
 }

@@ -322,14 +322,11 @@ internal sealed class ReporterRun(
     {
         switch (effect)
         {
-            case ReportingEffect.Send(var shard, var events, var isRetry):
-                _deliveries[shard] = DeliverAsync(
-                    () => receiver.SendAsync([.. events.Select(HandlerEvent.Of)], isRetry, _sending.Token),
-                    isDelivered => new ReportingInput.BatchCompleted(shard, isDelivered)
-                );
+            case ReportingEffect.Send batch:
+                _deliveries[batch.Shard] = DeliverAsync(() => SendAsync(batch), new ReportingInput.BatchCompleted(batch.Shard, false));
                 break;
             case ReportingEffect.SendReset reset:
-                _deliveries[^1] = DeliverAsync(() => ResetAsync(reset), isDelivered => new ReportingInput.ResetCompleted(isDelivered));
+                _deliveries[^1] = DeliverAsync(() => ResetAsync(reset), new ReportingInput.ResetCompleted(false));
                 break;
             case ReportingEffect.Register(var status):
                 _registration.Set(status);
@@ -350,13 +347,13 @@ internal sealed class ReporterRun(
     }
 
     // On the thread pool, because a handler must not run under the lock.
-    private Task DeliverAsync(Func<Task<bool>> deliver, Func<bool, ReportingInput> completed) =>
+    private Task DeliverAsync(Func<Task<ReportingInput>> deliver, ReportingInput failed) =>
         Task.Run(async () =>
         {
             try
             {
                 await _registered.Task.WaitAsync(_sending.Token).ConfigureAwait(false);
-                Handle(completed(await deliver().ConfigureAwait(false)));
+                Handle(await deliver().ConfigureAwait(false));
             }
             catch (OperationCanceledException) when (_sending.IsCancellationRequested)
             {
@@ -366,11 +363,22 @@ internal sealed class ReporterRun(
             {
                 // The core is intact, and retries the keys of this batch later, as after any failed delivery.
                 tracker.Background.ReportFailure("event-delivery", error, logger);
-                Handle(completed(false));
+                Handle(failed);
             }
         });
 
-    private Task<bool> ResetAsync(ReportingEffect.SendReset reset)
+    private async Task<ReportingInput> SendAsync(ReportingEffect.Send batch)
+    {
+        var events = batch.Events;
+        var result = await receiver.SendAsync([.. events.Select(HandlerEvent.Of)], batch.IsRetry, _sending.Token).ConfigureAwait(false);
+        return new ReportingInput.BatchCompleted(batch.Shard, IsDelivered: result.Dropped.Count == 0)
+        {
+            Postponed = [.. result.Postponed.Select(index => events[index])],
+            Dropped = [.. result.Dropped.Select(index => events[index])],
+        };
+    }
+
+    private async Task<ReportingInput> ResetAsync(ReportingEffect.SendReset reset)
     {
         if (!reset.IsRetry)
         {
@@ -378,7 +386,8 @@ internal sealed class ReporterRun(
             HandlerLog.Resetting(logger, options.Name, reset.Cause);
         }
 
-        return receiver.ResetAsync(DateTimeOffset.FromUnixTimeMilliseconds(reset.Before), reset.IsRetry, _sending.Token);
+        var before = DateTimeOffset.FromUnixTimeMilliseconds(reset.Before);
+        return new ReportingInput.ResetCompleted(await receiver.ResetAsync(before, reset.IsRetry, _sending.Token).ConfigureAwait(false));
     }
 
     // A closed port shows that a missing reporter has exited, and is not still sending from the other side of a partition.

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
-using PresenceTracker.Host.Webhooks;
+using PresenceTracker.Handlers;
 using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.Host.Webhooks;
@@ -144,14 +144,14 @@ public sealed class WebhookTests
     [Fact]
     public void Outage_is_retried_for_an_hour_and_rejection_for_a_minute()
     {
-        Assert.InRange(TimeoutFor(isRejection: false, new WebhookRetries(_clock)), TimeSpan.FromMinutes(58), TimeSpan.FromMinutes(60));
-        Assert.InRange(TimeoutFor(isRejection: true, new WebhookRetries(_clock)), TimeSpan.FromSeconds(45), TimeSpan.FromSeconds(60));
+        Assert.InRange(TimeoutFor(isRejection: false, new RetrySchedule(_clock)), TimeSpan.FromMinutes(58), TimeSpan.FromMinutes(60));
+        Assert.InRange(TimeoutFor(isRejection: true, new RetrySchedule(_clock)), TimeSpan.FromSeconds(45), TimeSpan.FromSeconds(60));
     }
 
     [Fact]
     public void Retry_time_for_rejections_starts_at_the_first_rejection()
     {
-        var retries = new WebhookRetries(_clock);
+        var retries = new RetrySchedule(_clock);
         for (var began = _clock.GetTimestamp(); _clock.GetElapsedTime(began) < TimeSpan.FromMinutes(10); )
         {
             _clock.Advance(retries.Next(isRejection: false)!.Value);
@@ -163,12 +163,12 @@ public sealed class WebhookTests
     [Fact]
     public void A_receiver_that_recovers_from_a_long_outage_is_retried_within_ten_seconds()
     {
-        var retries = new WebhookRetries(_clock);
+        var retries = new RetrySchedule(_clock);
 
         Assert.Equal(TimeSpan.FromSeconds(10), Enumerable.Range(0, 20).Max(_ => retries.Next(isRejection: false)));
     }
 
-    private TimeSpan TimeoutFor(bool isRejection, WebhookRetries retries)
+    private TimeSpan TimeoutFor(bool isRejection, RetrySchedule retries)
     {
         var began = _clock.GetTimestamp();
         while (retries.Next(isRejection) is { } wait)

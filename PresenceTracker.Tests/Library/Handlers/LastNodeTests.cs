@@ -118,7 +118,7 @@ public sealed class LastNodeTests : VirtualHostsTest
     [Theory]
     [InlineData("is slow", 30, 20, 20)]
     [InlineData("is slow", 12.5, 12, 12.5)]
-    [InlineData("throws once", 30, 19, 0)]
+    [InlineData("throws once", 30, 20, 0)]
     [InlineData("hangs", 30, 0, 5)]
     [InlineData("hangs and ignores its token", 30, 0, 30)]
     public async Task The_stop_waits_while_the_handler_makes_progress_within_the_shutdown_timeout(

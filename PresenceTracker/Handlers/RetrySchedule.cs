@@ -1,12 +1,12 @@
-namespace PresenceTracker.Host.Webhooks;
+namespace PresenceTracker.Handlers;
 
-/// <summary>Decides when a failed webhook request is retried, and when it is dropped.</summary>
-internal sealed class WebhookRetries(TimeProvider clock)
+/// <summary>Decides when a failed delivery to a webhook or handler is retried, and when it is dropped.</summary>
+internal sealed class RetrySchedule(TimeProvider clock)
 {
-    /// <summary>For how long a request is retried while the receiver is unavailable.</summary>
+    /// <summary>For how long a delivery is retried while the receiver is unavailable.</summary>
     public static readonly TimeSpan RetryTime = TimeSpan.FromHours(1);
 
-    private static readonly TimeSpan BackoffMin = TimeSpan.FromSeconds(0.5);
+    public static readonly TimeSpan BackoffMin = TimeSpan.FromSeconds(0.5);
 
     // Short enough that a receiver is up to date within 30 seconds after it has recovered.
     private static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(10);
@@ -18,11 +18,14 @@ internal sealed class WebhookRetries(TimeProvider clock)
     private long? _rejectedSince;
     private TimeSpan _backoff = BackoffMin;
 
+    /// <summary>Shortens a backoff at random, because all nodes may have failed at the same moment.</summary>
+    public static TimeSpan WithJitter(TimeSpan backoff) => backoff * (0.5 + (Random.Shared.NextDouble() / 2));
+
     /// <param name="isRejection">
-    /// Whether the receiver rejected the request. The shorter retry time starts at the first rejection in a row, because a proxy may
+    /// Whether a webhook rejected the request. The shorter retry time starts at the first rejection in a row, because a proxy may
     /// reject requests for a receiver that has just recovered.
     /// </param>
-    /// <returns>How long to wait; null to drop the request.</returns>
+    /// <returns>How long to wait; null to drop the delivery.</returns>
     public TimeSpan? Next(bool isRejection)
     {
         _rejectedSince = isRejection ? _rejectedSince ?? clock.GetTimestamp() : null;
