@@ -50,7 +50,7 @@ public static class PresenceApiEndpoints
     /// <param name="namePrefix">A prefix for the endpoint names, which must be unique within an application.</param>
     internal static RouteGroupBuilder MapOperatorRoutes(RouteGroupBuilder parent, string namePrefix)
     {
-        var api = parent.MapGroup("").AddEndpointFilter(ApiFilters.RequireReady).WithMetadata(OverridableRoutes.Metadata);
+        var api = parent.MapGroup("").AddEndpointFilter(ApiFilters.RequireReady);
         api.MapGet("presences", OperatorEndpoints.ListAsync)
             .WithName(namePrefix + "FindPresences")
             .WithSummary("Finds presences by any combination of key, owner and topic. Each result includes its owner and node.");
@@ -99,7 +99,7 @@ public static class PresenceApiEndpoints
             .ProducesProblem(StatusCodes.Status401Unauthorized);
         api.MapGet("events", EventEndpoint.GetAsync)
             .WithName("WatchTopics")
-            .WithMetadata(OverridableRoutes.Metadata, new ConnectionEndpointAttribute())
+            .WithMetadata(new ConnectionEndpointAttribute())
             .WithSummary(
                 "Streams the presences of all topics that start with 'prefix' as server-sent events. Sends a 'present' event for each "
                     + "current presence, then one 'synced' event, then 'joined', 'updated' and 'left' events as presences change."
@@ -109,7 +109,6 @@ public static class PresenceApiEndpoints
         api.MapPost("topics/{topic}/messages", MessageEndpoints.PublishAsync)
             .AddEndpointFilter(ApiFilters.RejectWhileWaitingForPeers)
             .WithName("PublishMessage")
-            .WithMetadata(OverridableRoutes.Metadata)
             .WithSummary("Sends a message to the topic's listeners on every node. The body is any JSON value.")
             .Accepts<object>("application/json", RequestBody.AnyContentType)
             .ProducesProblem(StatusCodes.Status413PayloadTooLarge)
@@ -152,7 +151,7 @@ public static class PresenceApiEndpoints
             .ProducesProblem(StatusCodes.Status413PayloadTooLarge);
         MapOperatorRoutes(api, namePrefix: "");
 
-        var backendOnly = BackendOnlyRoutes.AddTo(api).AddEndpointFilter(ApiFilters.RequireReady).WithMetadata(OverridableRoutes.Metadata);
+        var backendOnly = BackendOnlyRoutes.AddTo(api).AddEndpointFilter(ApiFilters.RequireReady);
         backendOnly
             .MapGet("connections", ConnectionEndpoints.InspectAsync)
             .WithName("InspectPresenceUser")

@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Mvc.ApiExplorer;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using PresenceTracker.SignalR.Connections;
@@ -21,8 +20,7 @@ public static class PresenceApiServiceCollectionExtensions
     {
         services.AddProblemDetails();
         services.TryAddEnumerable(ServiceDescriptor.Transient<IStartupFilter, PathNamesStartupFilter>());
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<MatcherPolicy, OverridableRoutes>());
-        services.TryAddEnumerable(ServiceDescriptor.Transient<IApiDescriptionProvider, OverriddenRouteDescriptions>());
+        services.TryAddEnumerable(ServiceDescriptor.Transient<IStartupFilter, RouteConflictCheck>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<MatcherPolicy, PathNamesPolicy>());
         services.TryAddSingleton<EventStreamSlots>();
         SessionRegistry.AddTo(services);

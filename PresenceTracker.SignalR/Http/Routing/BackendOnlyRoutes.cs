@@ -11,17 +11,8 @@ namespace PresenceTracker.SignalR.Http;
 /// </summary>
 internal static class BackendOnlyRoutes
 {
-    private static readonly object Metadata = new();
-
     public static RouteGroupBuilder AddTo(IEndpointRouteBuilder api) =>
-        api.MapGroup("").WithMetadata(Metadata).AddEndpointFilter(RequireBackend);
-
-    /// <summary>Whether the endpoint is in this group, and would reject the request.</summary>
-    public static bool Rejects(Endpoint endpoint, HttpContext context) => endpoint.Metadata.Contains(Metadata) && !IsBackend(context);
-
-    /// <summary>Whether the metadata is that of an endpoint in this group, and no request can pass.</summary>
-    public static bool RejectsAll(IEnumerable<object> metadata, PresenceApiOptions options) =>
-        metadata.Contains(Metadata) && options is { ApiKey: null, HasOpenAdminPage: false };
+        api.MapGroup("").AddEndpointFilter(RequireBackend);
 
     private static ValueTask<object?> RequireBackend(EndpointFilterInvocationContext call, EndpointFilterDelegate next) =>
         IsBackend(call.HttpContext)

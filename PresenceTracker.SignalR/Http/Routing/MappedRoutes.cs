@@ -5,6 +5,10 @@ using Microsoft.AspNetCore.Routing.Template;
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>Tells the API's paths from the application's before routing has run. It ignores methods and constraints. Immutable.</summary>
+/// <remarks>
+/// At that point, <c>UsePathBase</c> has not run either. In <c>/a/b/api/keys/ann</c>, the path base can be empty, <c>/a</c> or
+/// <c>/a/b</c>, and the rest of the prefix is then the route group of <c>MapPresenceApi</c>.
+/// </remarks>
 internal sealed class MappedRoutes
 {
     // Each possible length of a path base costs a pass over the whole path.
@@ -30,16 +34,24 @@ internal sealed class MappedRoutes
 
     public bool HasApplicationRoute(string[] path) => Matches(_applicationRoutes, path);
 
-    /// <summary>False for a path without any route, because the application may still rewrite it to one of the API.</summary>
-    /// <param name="prefixLength">The number of segments before <c>api</c>, of which any leading ones can be a path base.</param>
+    /// <summary>
+    /// Whether a route of the application matches under a shorter path base than the API does. False for a path without any route, because
+    /// the application may still rewrite it to one of the API.
+    /// </summary>
+    /// <param name="prefixLength">The number of segments before <c>api</c>.</param>
     public bool BelongsToApplication(string[] path, int prefixLength)
     {
-        var starts = Enumerable.Range(0, Math.Min(prefixLength, PathBaseSegmentsMax) + 1).ToList();
-        var beforeApi = starts.TakeWhile(start => !HasApiAt(path[start..prefixLength])).ToList();
+        var isApiMapped = _apiPrefixes.Length > 0;
+        if (!isApiMapped)
+            return true;
 
-        // A route such as /chat/{**rest} also matches the API below the path base /chat.
-        var routes = beforeApi.Count < starts.Count ? _routesWithoutCatchAll : _applicationRoutes;
-        return _apiPrefixes is [] || beforeApi.Exists(start => Matches(routes, path[start..]));
+        var baseLengths = Enumerable.Range(0, Math.Min(prefixLength, PathBaseSegmentsMax) + 1).ToList();
+        var shorterThanApiBase = baseLengths.TakeWhile(length => !HasApiAt(path[length..prefixLength])).ToList();
+        var matchesApi = shorterThanApiBase.Count < baseLengths.Count;
+
+        // A route such as /chat/{**rest} also matches the API below the path base /chat, so it proves nothing there.
+        var routes = matchesApi ? _routesWithoutCatchAll : _applicationRoutes;
+        return shorterThanApiBase.Exists(length => Matches(routes, path[length..]));
     }
 
     private static RoutePattern PrefixOf(RoutePattern api) =>

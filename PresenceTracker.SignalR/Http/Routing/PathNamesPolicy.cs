@@ -14,8 +14,7 @@ internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
     /// <summary>The metadata of the API's own endpoints.</summary>
     public static object Metadata { get; } = new PathNamesPolicy();
 
-    // After OverridableRoutes, which can rule out a candidate.
-    public override int Order => 1;
+    public override int Order => 0;
 
     public bool AppliesToEndpoints(IReadOnlyList<Endpoint> endpoints) =>
         ContainsDynamicEndpoints(endpoints) || endpoints.Any(IsApiEndpoint);

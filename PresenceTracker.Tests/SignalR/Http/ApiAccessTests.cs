@@ -12,26 +12,10 @@ public sealed class ApiAccessTests
 {
     private const string Key = "secret";
 
-    [Fact]
-    public async Task Application_routes_take_precedence_over_API_routes_added_in_later_releases()
-    {
-        await using var app = await HubApp.StartInMemoryAsync(map: app =>
-        {
-            app.Map("/api/events/{id?}", () => "mine");
-            app.MapPost("/api/topics/{topic}/messages", (HttpRequest _) => "mine too");
-            app.MapGet("/{**path}", () => "all the rest");
-        });
-
-        Assert.Equal("mine", await app.Http.GetStringAsync("/api/events"));
-        Assert.Equal("mine too", await (await app.Http.PostAsync("/api/topics/room:1/messages", null)).Content.ReadAsStringAsync());
-        Assert.Equal("all the rest", await app.Http.GetStringAsync("/api/no-such"));
-        Assert.Contains("\"presences\"", await app.Http.GetStringAsync("/api/presences?key=ann"), StringComparison.Ordinal);
-    }
-
     [Theory]
     [InlineData("GET", "/api/connections?key=ann", HttpStatusCode.OK)]
     [InlineData("DELETE", "/api/last-seen?key=ann", HttpStatusCode.NoContent)]
-    public async Task A_new_route_serves_only_requests_with_the_API_key(string method, string path, HttpStatusCode success)
+    public async Task A_route_with_personal_data_serves_only_requests_with_the_API_key(string method, string path, HttpStatusCode success)
     {
         await using var keyless = await HubApp.StartInMemoryAsync();
         await using var proxy = await HubApp.StartInMemoryAsync(
@@ -40,7 +24,7 @@ public sealed class ApiAccessTests
         );
 
         Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(keyless, Key));
-        Assert.Equal(HttpStatusCode.Accepted, await StatusAsync(proxy, "user-token"));
+        Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(proxy, "user-token"));
         Assert.Equal(success, await StatusAsync(proxy, Key));
 
         async Task<HttpStatusCode> StatusAsync(HubApp app, string token)

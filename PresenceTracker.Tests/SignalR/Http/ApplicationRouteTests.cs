@@ -54,6 +54,19 @@ public sealed class ApplicationRouteTests
         Assert.StartsWith($"HTTP/1.1 {status}", await RawHttp.SendAsync(app.Url, "GET", $"{path}?topic=secret"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("/API/Events")]
+    [InlineData("/api/events/{id?}")]
+    [InlineData("/api/keys/{id}")]
+    public async Task A_route_of_the_API_stops_the_start_unless_the_API_has_a_prefix(string route)
+    {
+        var conflict = await Assert.ThrowsAsync<InvalidOperationException>(() => RoutedApp.StartAsync(group: "", route));
+
+        Assert.Contains($"'{route}'", conflict.Message, StringComparison.Ordinal);
+        Assert.Contains("app.MapGroup(\"/presence\").MapPresenceApi()", conflict.Message, StringComparison.Ordinal);
+        await using var app = await RoutedApp.StartAsync("/presence", route);
+    }
+
     [Fact]
     public async Task The_applications_status_code_pages_are_problem_details()
     {
@@ -76,7 +89,16 @@ public sealed class ApplicationRouteTests
             app.MapGet(ownRoute, (HttpRequest request) => $"own({request.Path})");
             if (group is not null)
                 app.MapGroup(group).MapPresenceApi();
-            await app.StartAsync().InTime();
+            try
+            {
+                await app.StartAsync().InTime();
+            }
+            catch (InvalidOperationException)
+            {
+                await app.DisposeAsync();
+                throw;
+            }
+
             var started = new RoutedApp(app);
             await started.Tracker.Ready.InTime();
             return started;

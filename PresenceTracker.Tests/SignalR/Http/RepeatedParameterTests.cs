@@ -21,7 +21,6 @@ public sealed class RepeatedParameterTests
 
     [Theory]
     [InlineData("/orders")]
-    [InlineData("/api/presences")]
     [InlineData("/shop/api/bans")]
     public async Task The_routes_of_the_application_keep_their_query(string path)
     {
@@ -43,7 +42,7 @@ public sealed class RepeatedParameterTests
             app.Use((http, next) => http.Request.Query["key"] == "admin" ? Results.StatusCode(403).ExecuteAsync(http) : next(http));
             app.UseRouting();
             app.MapPresenceApi();
-            foreach (var path in (string[])["/orders", "/api/presences", "/shop/api/bans"])
+            foreach (var path in (string[])["/orders", "/shop/api/bans"])
                 app.MapDelete(path, (HttpRequest request) => request.QueryString.Value);
             await app.StartAsync().InTime();
             return new GuardedApp(app);
