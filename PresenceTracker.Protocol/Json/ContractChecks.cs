@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
@@ -53,7 +52,10 @@ internal static class ContractChecks
 
     public static bool IsOmittedByNewtonsoft(MemberInfo member) =>
         Has(member, "Newtonsoft.Json.JsonIgnoreAttribute")
-        || (member.DeclaringType!.CustomAttributes.Any(IsOptIn) && !Has(member, "Newtonsoft.Json.JsonPropertyAttribute"));
+        || (
+            ApplicationJson.AncestorsOf(member.DeclaringType!).Append(member.DeclaringType!).Any(type => type.CustomAttributes.Any(IsOptIn))
+            && !Has(member, "Newtonsoft.Json.JsonPropertyAttribute")
+        );
 
     private static bool IsPrivateOnlyInNewtonsoft(JsonPropertyInfo property) =>
         property is { Get: not null, AttributeProvider: MemberInfo member }
@@ -62,7 +64,7 @@ internal static class ContractChecks
         && member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition != JsonIgnoreCondition.WhenWriting;
 
     private static bool Has(MemberInfo member, string attribute) =>
-        member.CustomAttributes.Any(applied => applied.AttributeType.FullName == attribute);
+        Attribute.GetCustomAttributes(member, inherit: true).Any(applied => applied.GetType().FullName == attribute);
 
     private static bool IsOptIn(CustomAttributeData attribute) =>
         attribute.AttributeType.FullName == "Newtonsoft.Json.JsonObjectAttribute"

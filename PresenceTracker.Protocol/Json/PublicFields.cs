@@ -39,6 +39,7 @@ internal static class PublicFields
         ConditionOf(field) != JsonIgnoreCondition.Always
         && !field.IsDefined(typeof(NonSerializedAttribute))
         && !field.IsDefined(typeof(IgnoreDataMemberAttribute))
+        && (field.IsDefined(typeof(DataMemberAttribute)) || !field.DeclaringType!.IsDefined(typeof(DataContractAttribute)))
         && !ContractChecks.IsOmittedByNewtonsoft(field)
         && field.FieldType != typeof(IntPtr)
         && !typeof(Delegate).IsAssignableFrom(field.FieldType)

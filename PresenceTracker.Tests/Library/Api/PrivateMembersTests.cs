@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.Serialization;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Newtonsoft.Json.Linq;
@@ -20,6 +21,7 @@ public sealed class PrivateMembersTests
         ["JObject"] = (new JObject { ["level"] = 3 }, "JsonNode.Parse"),
         ["JValue, nested"] = (new { Level = new JValue(3) }, "JsonNode.Parse"),
         ["ignored by Newtonsoft"] = (new NewtonsoftUser(), "[System.Text.Json.Serialization.JsonIgnore]"),
+        ["ignored by Newtonsoft in the base"] = (new NewtonsoftAdmin(), "SessionToken"),
         ["not opted in with Newtonsoft"] = (new OptInUser(), "SessionToken"),
     };
 
@@ -65,7 +67,7 @@ public sealed class PrivateMembersTests
         Assert.All((object[])[new(), new { }, new Wait(), new AllIgnored()], value => Assert.Equal("{}", $"{Metas.From(value)}"));
 
     [Fact]
-    public void Fields_that_another_serializer_ignores_are_not_added() => Assert.Equal(OnlyName, $"{Metas.From(new UnityUser())}");
+    public void Fields_that_another_serializer_ignores_are_not_added() => Assert.All((object[])[new UnityUser(), new ContractUser()], value => Assert.Equal(OnlyName, $"{Metas.From(value)}"));
 
     [Fact]
     public void An_attribute_of_System_Text_Json_decides_for_a_member_that_Newtonsoft_ignores() =>
@@ -144,12 +146,26 @@ public sealed class PrivateMembersTests
         public string SessionToken { get; set; } = "secret";
     }
 
-    private sealed class NewtonsoftUser
+    private class NewtonsoftUser
     {
         public string Name { get; set; } = "ann";
 
         [Newtonsoft.Json.JsonIgnore]
-        public string SessionToken { get; set; } = "secret";
+        public virtual string SessionToken { get; set; } = "secret";
+    }
+
+    private sealed class NewtonsoftAdmin : NewtonsoftUser
+    {
+        public override string SessionToken { get; set; } = "secret";
+    }
+
+    [DataContract]
+    private sealed class ContractUser
+    {
+        [DataMember]
+        public string Name = "ann";
+
+        public string SessionToken = "secret";
     }
 
     [Newtonsoft.Json.JsonObject(Newtonsoft.Json.MemberSerialization.OptIn)]
