@@ -17,7 +17,7 @@ internal static partial class DefaultSection
         "a known option. If this section belongs to your application, pass the tracker another, "
         + "as in AddPresenceTracker(builder.Configuration.GetSection(\"PresenceNode\"))";
 
-    /// <summary>Returns a copy with the section's values for options not set in code. Its errors are reported when the node starts.</summary>
+    /// <summary>Returns a copy with the section's values for options not set in code. The start reports its errors.</summary>
     public static PresenceTrackerOptions Apply(PresenceTrackerOptions options, IConfiguration configuration, ILogger logger)
     {
         WarnOfSimilarSections(options, configuration, logger);

@@ -11,8 +11,7 @@ namespace PresenceTracker.SignalR.Http;
 /// </summary>
 internal static class BackendOnlyRoutes
 {
-    public static RouteGroupBuilder AddTo(IEndpointRouteBuilder api) =>
-        api.MapGroup("").AddEndpointFilter(RequireBackend);
+    public static RouteGroupBuilder AddTo(IEndpointRouteBuilder api) => api.MapGroup("").AddEndpointFilter(RequireBackend);
 
     private static ValueTask<object?> RequireBackend(EndpointFilterInvocationContext call, EndpointFilterDelegate next) =>
         IsBackend(call.HttpContext)

@@ -67,7 +67,8 @@ public sealed class PrivateMembersTests
         Assert.All((object[])[new(), new { }, new Wait(), new AllIgnored()], value => Assert.Equal("{}", $"{Metas.From(value)}"));
 
     [Fact]
-    public void Fields_that_another_serializer_ignores_are_not_added() => Assert.All((object[])[new UnityUser(), new ContractUser()], value => Assert.Equal(OnlyName, $"{Metas.From(value)}"));
+    public void Fields_that_another_serializer_ignores_are_not_added() =>
+        Assert.All((object[])[new UnityUser(), new ContractUser()], value => Assert.Equal(OnlyName, $"{Metas.From(value)}"));
 
     [Fact]
     public void An_attribute_of_System_Text_Json_decides_for_a_member_that_Newtonsoft_ignores() =>
