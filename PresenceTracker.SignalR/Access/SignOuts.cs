@@ -94,12 +94,16 @@ internal sealed class SignOuts
     /// <returns>Null unless the user has signed out.</returns>
     public Refusal? RefusalOf(string? cookieSignInId, string? userId, ClaimsPrincipal? user, long? authenticatedAt = null)
     {
-        if (cookieSignInId is not null)
-            return HasEnded(cookieSignInId) ? SignedOut : null;
+        if (cookieSignInId is not null && HasEnded(cookieSignInId))
+            return SignedOut;
         if (userId is null || user is null)
             return null;
 
+        // A cookie with the claim belongs to that sign-in too. Without it, the cookie may be another device's.
         var signInId = SignInIdOf(user);
+        if (cookieSignInId is not null && signInId == "")
+            return null;
+
         var rejectedFor = signInId == "" ? RejectedWithoutClaimFor : RejectedFor;
         lock (_endedAt)
         {

@@ -2,6 +2,7 @@ using System.Security.Claims;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authentication.Cookies;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Options;
 
 namespace PresenceTracker.Tests.SignalR.Access;
@@ -162,6 +163,25 @@ public sealed class SignInLifetimeTests : BrowserTestBase
             var times = new AuthenticationProperties { IssuedUtc = Time.GetUtcNow(), ExpiresUtc = Time.GetUtcNow() + Lifetime };
             return $"{options.Cookie.Name}={options.TicketDataFormat.Protect(new(ann, times, "Cookies"))}";
         }
+    }
+
+    /// <summary>A token's sign-out, or one on a node of 0.13, names only the user and the claim.</summary>
+    [Fact]
+    public async Task A_sign_out_by_the_sid_claim_ends_the_cookie_that_has_it()
+    {
+        var app = await StartAsync(map: web =>
+            web.MapPost("/in/{sid}", (HttpContext context, string sid) => context.SignInAsync(Ann(sid)))
+        );
+        var onLaptop = await OpenAsync(app, Tab.Hub, CookieOf(await SendAsync(app, "POST /in/laptop", cookie: null)), Laptop);
+        var onPhone = await OpenAsync(app, Tab.Hub, CookieOf(await SendAsync(app, "POST /in/phone", cookie: null)), Phone);
+
+        await new DefaultHttpContext { RequestServices = app.Services, User = Ann("laptop") }.SignOutOfPresenceAsync();
+
+        await EndsAsync(onLaptop);
+        Assert.True(onPhone());
+
+        static ClaimsPrincipal Ann(string sid) =>
+            new(new ClaimsIdentity([new(ClaimTypes.NameIdentifier, "ann"), new("sid", sid)], "password"));
     }
 
     private static Task EndsAsync(Func<bool> hasAccess) => Expect.UntilAsync(() => !hasAccess(), "the tab to lose access");
