@@ -19,7 +19,7 @@ public sealed class IdentityTemplateTests
         using var application = await TemplateApplication.CreateAsync("webapp", "--auth", "Individual");
         application.Paste(
             """
-            builder.Services.AddSignalR().AddPresence();
+            builder.Services.AddSignalR().AddPresence(options => options.AllowTopics("room:*"));
 
             app.MapPresenceHub();
             """
