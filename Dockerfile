@@ -14,8 +14,8 @@ COPY config config
 # This is a file, not ENV, so that the empty variables that Docker Compose passes do not override it.
 COPY packaging/container.json .
 
-# The node starts only with PRESENCE_API_KEY or PRESENCE_INSECURE=true, and needs PRESENCE_NODE_PUBLIC_HOST, its address for other nodes,
-# or PRESENCE_REDIS.
+# The node starts only with PRESENCE_API_KEY or PRESENCE_INSECURE=true, and needs either PRESENCE_REDIS, or PRESENCE_TOKEN and
+# PRESENCE_NODE_PUBLIC_HOST, its address for other nodes.
 # ASPNETCORE_HTTP_PORTS is cleared because the base image's port would be overridden, with a warning.
 # Without the last line, .NET waits ten times as long on a single CPU before it optimizes hot code.
 ENV ASPNETCORE_HTTP_PORTS= \

@@ -20,6 +20,21 @@ internal static class PostgreSqlSchema
             OR EXISTS (SELECT node, heartbeat FROM presence_nodes) OR EXISTS (SELECT key, rank, at, node FROM presence_last_seen)
         """;
 
+    // The roles that the database's default privileges have given access, as SQL names.
+    private const string OtherRoles = """
+        SELECT DISTINCT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END FROM pg_class, aclexplode(relacl)
+        WHERE pg_class.oid = 'presence_bans'::regclass AND grantee <> relowner
+        """;
+
+    // Finds a table in which this role would see no rows, because it is not the owner and no policy applies to it.
+    private const string HiddenTable = """
+        SELECT tableowner FROM pg_tables AS t
+        WHERE schemaname = current_schema() AND tablename = ANY($1) AND row_security_active(format('%I.%I', schemaname, tablename))
+            AND NOT EXISTS (
+                SELECT FROM pg_policies AS p, unnest(roles) AS role WHERE (p.schemaname, p.tablename) = (t.schemaname, t.tablename)
+                    AND CASE role WHEN 'public' THEN true ELSE pg_has_role(role, 'USAGE') END)
+        """;
+
     private static readonly string[] Names = ["presence_schema", "presence_bans", "presence_nodes", "presence_last_seen"];
 
     /// <inheritdoc cref="PostgreSqlTrackerStore.GetSchemaScript"/>
@@ -33,7 +48,12 @@ internal static class PostgreSqlSchema
         if (schema is not null && role is not null)
             lines.Add($"GRANT USAGE ON SCHEMA {Quote(schema)} TO {Quote(role)};");
         if (role is not null)
+        {
             lines.AddRange(Names.Select(table => $"GRANT SELECT, INSERT, UPDATE, DELETE ON {prefix}{table} TO {Quote(role)};"));
+            lines.Add(RowSecurity(prefix));
+            lines.AddRange(Names.Select(table => $"CREATE POLICY presence_tracker ON {prefix}{table} TO {Quote(role)} USING (true);"));
+        }
+
         return string.Join('\n', lines);
 
         static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
@@ -67,11 +87,22 @@ internal static class PostgreSqlSchema
             CREATE INDEX presence_last_seen_by_rank ON {prefix}presence_last_seen (node, rank);
             """;
 
+    // Without a policy, only the owner of a table sees its rows. Some databases grant every new table to a role that browsers use.
+    private static string RowSecurity(string prefix) =>
+        string.Join('\n', Names.Select(table => $"ALTER TABLE {prefix}{table} ENABLE ROW LEVEL SECURITY;"));
+
     private static async Task CreateAsync(PostgreSqlTransaction transaction)
     {
         try
         {
-            await transaction.ExecuteAsync(Tables(prefix: "")).ConfigureAwait(false);
+            await transaction.ExecuteAsync(Tables(prefix: "") + RowSecurity(prefix: "")).ConfigureAwait(false);
+
+            // Row-level security does not apply to these privileges.
+            foreach (var role in await transaction.QueryAsync(OtherRoles, row => row.GetString(0)).ConfigureAwait(false))
+            {
+                var revoke = $"REVOKE TRUNCATE, REFERENCES, TRIGGER ON {string.Join(", ", Names)} FROM {role}";
+                await transaction.ExecuteAsync(revoke).ConfigureAwait(false);
+            }
         }
         catch (PostgresException error)
             when (error.SqlState is PostgresErrorCodes.InsufficientPrivilege or PostgresErrorCodes.InvalidSchemaName)
@@ -91,6 +122,14 @@ internal static class PostgreSqlSchema
     private static async Task<bool> HasIdentityAsync(PostgreSqlTransaction transaction, IReadOnlyList<string> tables, string clusterName)
     {
         var store = $"in the database '{transaction.Database}'";
+        if (await transaction.QueryAsync(HiddenTable, row => row.GetString(0), [Names]).ConfigureAwait(false) is [var owner, ..])
+        {
+            throw new InvalidStoreException(
+                $"The tables {store} have row-level security, which hides their rows from this node's role. Connect as their owner, "
+                    + $"'{owner}', or grant that role to the node's role."
+            );
+        }
+
         try
         {
             var identities = tables.Contains("presence_schema")

@@ -13,6 +13,9 @@ public abstract record MembershipMessage
     /// <summary>In a handshake, a ping or an ack, a reading of the sender's <see cref="LeaseClock"/>. Otherwise the default.</summary>
     internal LeaseStamp Clock { get; init; }
 
+    /// <summary>In a handshake with a proof, whether its sender also connects to nodes that have no token.</summary>
+    internal bool IsProofOptional { get; init; }
+
     /// <summary>The first message between two nodes. It carries the sender's identity and the settings that must match.</summary>
     /// <param name="Target">The address that was dialed, so that the response can be matched to it.</param>
     /// <param name="Proof">Proves that the sender has the cluster's token; empty if it has no token.</param>

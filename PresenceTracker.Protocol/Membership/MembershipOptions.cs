@@ -37,6 +37,9 @@ public sealed record MembershipOptions
     /// <summary>The secret that a node needs to join, besides the cluster name; null if any node that reaches this one may join.</summary>
     public SharedToken? Token { get; init; }
 
+    /// <summary>Whether this node also connects to nodes that have no token, so that a running cluster can get one.</summary>
+    internal bool AllowsNodesWithoutToken { get; init; }
+
     /// <summary>The settings of the failure detector. Default: <see cref="SwimOptions.Lan"/>.</summary>
     public SwimOptions Swim { get; init; } = SwimOptions.Lan;
 

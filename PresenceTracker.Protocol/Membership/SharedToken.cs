@@ -22,6 +22,9 @@ public sealed class SharedToken
     /// <summary>The length of the proof of one secret in bytes, which is that of an HMAC with SHA-256.</summary>
     public const int ProofBytes = HMACSHA256.HashSizeInBytes;
 
+    /// <summary>How a rejection describes a node without a token.</summary>
+    internal const string NotSet = "not set";
+
     private volatile byte[] _current;
     private volatile byte[]? _previous;
 

@@ -31,8 +31,9 @@ public sealed class RefusedStartTests
 
         Assert.Equal(
             $"rejected by {node.Tracker.Self.Address}: the {setting} is {clusterValue} in the cluster, but {joinerValue} on this node (option: {option})",
-            reason
+            reason.Split(". ")[0]
         );
+        Assert.Equal(setting == "token", reason.Contains("AllowNodesWithoutToken", StringComparison.Ordinal));
         Assert.Equal(reason, (await Assert.ThrowsAsync<ClusterMismatchException>(() => joiner.Tracker.Ready.InTime())).Reason);
         Assert.Single(node.Tracker.Nodes);
     }

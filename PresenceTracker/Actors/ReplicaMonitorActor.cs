@@ -84,6 +84,7 @@ internal sealed class ReplicaMonitorActor : PartActor
             UsesAkkaCluster = settings.IsInAkkaCluster,
             HandsLeasesOver = settings.LeaseHandover,
             Token = settings.Token,
+            AllowsNodesWithoutToken = settings.AllowNodesWithoutToken,
             Swim = new SwimOptions
             {
                 ProtocolPeriod = settings.ProtocolPeriod,

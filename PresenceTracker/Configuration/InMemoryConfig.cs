@@ -19,6 +19,6 @@ internal static class InMemoryConfig
     }
 
     private static bool IsNetworkSetting(ReferenceSetting setting) =>
-        setting.Key is "seeds" or "wait-for-peers" or "token" or "previous-token" or "membership.kind"
+        setting.Key is "seeds" or "wait-for-peers" or "token" or "previous-token" or "allow-nodes-without-token" or "membership.kind"
         || setting.Key.Split('.')[0] is "discovery" or "tls" or "cluster";
 }

@@ -24,6 +24,7 @@ public sealed partial class PresenceSettings
     {
         ClusterName = reader.Text("cluster-name", 1, WireLimits.ClusterNameBytesMax);
         Token = reader.Token("token", "previous-token");
+        AllowNodesWithoutToken = reader.Flag("allow-nodes-without-token");
         Seeds = reader.Addresses("seeds", WireLimits.NodesMax, NodeAddress.Form, address => NodeAddress.IsValid(address));
         WaitForPeers = reader.Flag("wait-for-peers");
         TlsCertificate = reader.AbsolutePath("tls.certificate");
@@ -99,11 +100,11 @@ public sealed partial class PresenceSettings
     /// <summary>The cluster name, which must be the same on all nodes. 1 to 255 bytes of UTF-8. Default: <c>presence</c>.</summary>
     public string ClusterName { get; }
 
-    /// <summary>
-    /// The shared secret that a node needs to join the cluster. 16 to 255 bytes of UTF-8. Default: null, so any node that reaches the port
-    /// can join.
-    /// </summary>
+    /// <summary>The shared secret that a node needs to join the cluster. 16 to 255 bytes of UTF-8. Default: null.</summary>
     public SharedToken? Token { get; }
+
+    /// <inheritdoc cref="PresenceTrackerOptions.AllowNodesWithoutToken"/>
+    public bool AllowNodesWithoutToken { get; }
 
     /// <summary>The absolute path of the PEM file with this node's certificate. Default: null, which disables TLS.</summary>
     public string? TlsCertificate { get; }

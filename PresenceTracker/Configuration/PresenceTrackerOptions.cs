@@ -13,6 +13,7 @@ namespace PresenceTracker;
 public sealed class PresenceTrackerOptions
 {
     private const string WaitForPeersKey = "wait-for-peers";
+    private const string WithoutTokenKey = "allow-nodes-without-token";
     private const string Multicast = "discovery.multicast";
     private const string LeaseHandoverKey = "lease-handover";
 
@@ -66,12 +67,23 @@ public sealed class PresenceTrackerOptions
     public IList<string> Seeds { get; } = [];
 
     /// <summary>
-    /// A shared secret that a node needs to join the cluster. 16 to 255 bytes of UTF-8. If null, any node that reaches the port can join.
+    /// A shared secret that a node needs to join the cluster. 16 to 255 bytes of UTF-8. A node whose <see cref="NodeHost"/> is not a
+    /// loopback address does not start without it, unless it uses TLS or <see cref="AllowNodesWithoutToken"/> is set.
     /// </summary>
     public string? Token { get; set; }
 
     /// <summary>The old <see cref="Token"/>, which is still accepted during a rotation. Null or empty means none.</summary>
     public string? PreviousToken { get; set; }
+
+    /// <summary>
+    /// Whether nodes without a <see cref="Token"/> can join, which lets anything that reaches the node port read and change all data. Set
+    /// it on a network that only your nodes can reach, or together with a token while you add that to a running cluster. Default: false.
+    /// </summary>
+    public bool AllowNodesWithoutToken
+    {
+        get;
+        set => field = Assign(WithoutTokenKey, value);
+    }
 
     /// <summary>
     /// DNS names that are resolved periodically to find nodes. Use <c>name:port</c> for A and AAAA records, such as those of a Kubernetes
@@ -195,15 +207,16 @@ public sealed class PresenceTrackerOptions
     public ImmutableArray<ConfigurationFault> Faults()
     {
         List<ConfigurationFault> faults = [];
-        Read(faults);
+        Read(faults, opensPort: true);
         return [.. faults];
     }
 
+    /// <param name="opensPort">False if the caller turns remoting off.</param>
     /// <exception cref="PresenceConfigurationException">One or more options are invalid. The exception lists all of them.</exception>
-    internal NodeConfiguration Read()
+    internal NodeConfiguration Read(bool opensPort = true)
     {
         List<ConfigurationFault> faults = [];
-        return Read(faults) ?? throw new PresenceConfigurationException([.. faults]);
+        return Read(faults, opensPort) ?? throw new PresenceConfigurationException([.. faults]);
     }
 
     internal PresenceTrackerOptions Copy()
@@ -233,7 +246,7 @@ public sealed class PresenceTrackerOptions
             _ => _assigned.Contains(key) || ValuesInCode().Any(value => value.Key == key),
         };
 
-    private NodeConfiguration? Read(List<ConfigurationFault> faults)
+    private NodeConfiguration? Read(List<ConfigurationFault> faults, bool opensPort)
     {
         var transport = InMemory ? null : Transport;
         var hasPort = !InMemory && transport is null;
@@ -264,6 +277,8 @@ public sealed class PresenceTrackerOptions
             tls = NodeTls.Load(settings, found);
             NodeTls.CheckAkkaCertificate(own, settings, found);
             Contradictions.Check(address, own, settings, found);
+            if (hasPort && opensPort)
+                NodePortProtection.Check(address, own, settings, found);
         }
         else
         {
@@ -311,6 +326,8 @@ public sealed class PresenceTrackerOptions
             yield return SettingValue.Of("token", nameof(Token), Token);
         if (!string.IsNullOrWhiteSpace(PreviousToken))
             yield return SettingValue.Of("previous-token", nameof(PreviousToken), PreviousToken);
+        if (AllowNodesWithoutToken)
+            yield return SettingValue.Of(WithoutTokenKey, nameof(AllowNodesWithoutToken), "on");
         if (Seeds.Count > 0)
             yield return SettingValue.Of("seeds", nameof(Seeds), Seeds);
         if (WaitForPeers)

@@ -26,7 +26,10 @@ internal static class Discoveries
         if (settings.DiscoveryMulticast)
         {
             var (group, bindHost) = (settings.DiscoveryMulticastGroup, system.Settings.Config.GetString(PresenceConfig.BindHost, ""));
-            yield return new MulticastDiscovery(group, bindHost, settings.ClusterName, settings.Token, context);
+            yield return new MulticastDiscovery(group, bindHost, settings.ClusterName, settings.Token, context)
+            {
+                AllowsNodesWithoutToken = settings.AllowNodesWithoutToken,
+            };
         }
 
         if (settings.DiscoveryServiceName.Length > 0)

@@ -41,6 +41,12 @@ internal sealed class MulticastDiscovery(
 
     public void Begin(Action changed) => _changed = changed;
 
+    /// <summary>
+    /// Whether this node accepts beacons without a proof, and sends its own without one. Nodes that require the token then ignore its
+    /// beacons, but it finds those nodes through theirs.
+    /// </summary>
+    public bool AllowsNodesWithoutToken { get; init; }
+
     public async Task<DiscoveryResult> PollAsync(CancellationToken cancellation)
     {
         DiscoveryFault? unreachable = null;
@@ -56,7 +62,7 @@ internal sealed class MulticastDiscovery(
             var socket = _socket ??= Join();
 
             // Written for each send, because the token can be rotated.
-            var beacon = Beacon.Write(clusterName, context.Self, token);
+            var beacon = Beacon.Write(clusterName, context.Self, AllowsNodesWithoutToken ? null : token);
             await socket.SendToAsync(beacon, SocketFlags.None, group, cancellation).ConfigureAwait(false);
         }
         catch (SocketException failed)
@@ -158,6 +164,8 @@ internal sealed class MulticastDiscovery(
     private void OnDatagram(ReadOnlySpan<byte> datagram)
     {
         var (address, fault) = Beacon.Read(datagram, _clusterNameUtf8, token);
+        if (fault == DiscoveryFaultKind.WrongToken && AllowsNodesWithoutToken)
+            (address, fault) = Beacon.Read(datagram, _clusterNameUtf8, token: null);
         if (address is not null && address != context.Self)
         {
             var isNew = _announced.Record(address);

@@ -36,8 +36,12 @@ public sealed class ClusterMismatchException(string setting, string expected, st
         $"rejected by {peer ?? "a seed"}: the {setting} is {expected} in the cluster, but {actual} on this node"
             + (OptionOf(setting) is { } option ? $" (option: {option})" : "")
             + (setting == SettingName.Release && expected == ReleaseNumber.Unsupported ? $". {ReleaseNumber.Advice}" : "")
+            + (setting == SettingName.Token && expected == SharedToken.NotSet ? AddTokenAdvice : "")
     )
 {
+    private const string AddTokenAdvice =
+        ". To add a token to a running cluster, also set AllowNodesWithoutToken (--allow-nodes-without-token) until all nodes have it";
+
     /// <summary>
     /// The name of the setting that differs between this node and the cluster: <c>cluster name</c>, <c>token</c>, <c>shard count</c>,
     /// <c>protocol version</c> or <c>release</c>.

@@ -79,7 +79,7 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
     public static PresenceNode StartInMemory(PresenceTrackerOptions? options = null)
     {
         options ??= new PresenceTrackerOptions();
-        var configuration = options.Read();
+        var configuration = options.Read(opensPort: false);
         var local = new ConfigBuilder().Set(ClusterMembership.Provider, "local").Build().WithFallback(configuration.Config);
         return Start(options, configuration with { Config = local }, options.LoggerFactory);
     }

@@ -13,6 +13,9 @@ internal static class HandshakeCodec
     // The size that a sender estimates for each member, excluding its address.
     private const int NodeBytes = 32;
 
+    // The same in a hello and in a welcome.
+    private const int OptionalProofField = Schema.Hello.OptionalProofFieldNumber;
+
     public static MessageKind[] Kinds =>
         [
             MessageKind.Of<Hello, MembershipEnvelope>("mh", DecodeHello),
@@ -36,7 +39,10 @@ internal static class HandshakeCodec
             encoded.OldestProtocolVersion = hello.Versions.Oldest;
         }
 
-        EncodeProof(hello.Proof, first => encoded.Proof = first, second => encoded.SecondProof = second);
+        if (hello.IsProofOptional)
+            encoded.OptionalProof = ByteString.CopyFrom(hello.Proof.AsSpan());
+        else
+            EncodeProof(hello.Proof, first => encoded.Proof = first, second => encoded.SecondProof = second);
         return encoded;
     }
 
@@ -51,7 +57,10 @@ internal static class HandshakeCodec
             Clock = (ulong)welcome.Clock.Ticks,
             Members = { welcome.Members.Select(NamesCodec.Encode) },
         };
-        EncodeProof(welcome.Proof, first => encoded.Proof = first, second => encoded.SecondProof = second);
+        if (welcome.IsProofOptional)
+            encoded.OptionalProof = ByteString.CopyFrom(welcome.Proof.AsSpan());
+        else
+            EncodeProof(welcome.Proof, first => encoded.Proof = first, second => encoded.SecondProof = second);
         return encoded;
     }
 
@@ -76,6 +85,7 @@ internal static class HandshakeCodec
             DecodeProof(fields, Schema.Hello.ProofFieldNumber, Schema.Hello.SecondProofFieldNumber)
         )
         {
+            IsProofOptional = fields.Has(OptionalProofField),
             Clock = MembershipCodec.DecodeClock(fields),
         };
         return MembershipCodec.EnvelopeOf(fields, "a hello", hello);
@@ -102,6 +112,7 @@ internal static class HandshakeCodec
             DecodeProof(fields, Schema.Welcome.ProofFieldNumber, Schema.Welcome.SecondProofFieldNumber)
         )
         {
+            IsProofOptional = fields.Has(OptionalProofField),
             Clock = MembershipCodec.DecodeClock(fields),
         };
     }
@@ -126,9 +137,13 @@ internal static class HandshakeCodec
     }
 
     private static ImmutableArray<byte> DecodeProof(in FieldIndex fields, int first, int second) =>
-        !fields.Has(first) ? default
+        fields.Has(OptionalProofField) ? OptionalProofIn(fields.Bytes(OptionalProofField))
+        : !fields.Has(first) ? default
         : fields.Has(second) ? [.. ProofIn(fields.Bytes(first)), .. ProofIn(fields.Bytes(second))]
         : [.. ProofIn(fields.Bytes(first))];
+
+    private static ImmutableArray<byte> OptionalProofIn(ReadOnlySpan<byte> field) =>
+        SharedToken.IsProofLength(field.Length) ? [.. field] : throw new WireFormatException($"an optional proof has {field.Length} bytes");
 
     private static ReadOnlySpan<byte> ProofIn(ReadOnlySpan<byte> field) =>
         field.Length == SharedToken.ProofBytes

@@ -3,7 +3,7 @@ using PresenceTracker;
 
 // The sample of the raw protocol: its page merges the diffs by hand. For an application, start from samples/HelpDesk.
 // To add a second server, pass -- --urls http://127.0.0.1:5101 --seeds NODE, where NODE is the address that the first server prints.
-// samples/Demo starts both. On separate machines, also give each server its own address: --node-host 10.0.0.5.
+// samples/Demo starts both. On separate machines, also pass --node-host 10.0.0.5, and set Presence__Token to a shared secret.
 var builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = args, ContentRootPath = AppContext.BaseDirectory });
 builder.Services.AddPresenceTracker(options =>
 {

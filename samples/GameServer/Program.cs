@@ -8,7 +8,10 @@ using PresenceTracker.Configuration;
 var seeds = string.Join(", ", args.Select(seed => $"\"{seed}\""));
 var config = ConfigurationFactory.ParseString($"presence.seeds = [{seeds}], akka.loglevel = WARNING, akka.stdout-loglevel = WARNING");
 
-// Set NODE_HOST to this machine's address so that other machines can connect.
+// To let other machines connect, set NODE_HOST to this machine's address, and Presence__Token to a secret that all servers share.
+if (Environment.GetEnvironmentVariable("Presence__Token") is { } token)
+    config = config.WithFallback(ConfigurationFactory.ParseString($"presence.token = \"{token}\""));
+
 // Port 0 selects a free port, so that several game servers can run on one machine.
 var host = Environment.GetEnvironmentVariable("NODE_HOST") ?? "127.0.0.1";
 var setup = BootstrapSetup

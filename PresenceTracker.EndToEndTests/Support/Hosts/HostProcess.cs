@@ -249,6 +249,12 @@ internal sealed record HostProcessOptions(int HttpPort, int NodePort, string[] S
     /// <summary>The advertised node port, if it differs from the one that the node listens on.</summary>
     public int? PublicPort { get; init; }
 
+    /// <summary>Whether no node port is configured, in place of <see cref="NodePort"/>.</summary>
+    public bool UsesDefaultNodePort { get; init; }
+
+    /// <summary>Whether the Host chooses its store itself. Otherwise it has none, unless the test configures one.</summary>
+    public bool UsesDefaultStore { get; init; }
+
     /// <summary>The hard limit of the managed heap; null for none.</summary>
     public long? HeapBytesMax { get; init; }
 
@@ -275,20 +281,26 @@ internal sealed record HostProcessOptions(int HttpPort, int NodePort, string[] S
     {
         var listen = ListenAddress ?? Address;
         string[] seeds = Seeds.Length > 0 ? ["--seeds", string.Join(',', Seeds)] : [];
+        string[] nodePort = UsesDefaultNodePort ? [] : ["--node-port", $"{NodePort}"];
         string[] advertised = PublicPort is { } port ? ["--node-public-port", $"{port}"] : [];
+        string[] token = Namespace is null || Sets("token") ? [] : ["--token", "the token of the test cluster"];
         string[] namespacePrefix = Namespace is null ? [] : ["netns", "exec", Namespace, "dotnet", Program, "--node-host", listen];
         return
         [
             .. namespacePrefix,
             "--urls",
             $"http://{listen}:{HttpPort}",
-            "--node-port",
-            $"{NodePort}",
+            .. nodePort,
             .. advertised,
             .. seeds,
+            .. token,
             .. Arguments,
         ];
     }
+
+    private bool Sets(string option) =>
+        Arguments.Any(argument => argument.Split('=')[0] == $"--{option}")
+        || Variables?.Keys.Any(name => name.StartsWith($"PRESENCE_{option}", StringComparison.OrdinalIgnoreCase)) == true;
 }
 
 /// <summary>The live objects on a Host's managed heap, in bytes.</summary>

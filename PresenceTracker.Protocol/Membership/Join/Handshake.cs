@@ -88,7 +88,8 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
 
         var proof = HandshakeProof.OfWelcome(state.Options.Token, state.Self.Node, hello.Target);
         var members = MembersExcept(joiner.Address);
-        step.Send(joiner.Address, new MembershipMessage.Welcome(state.Self.Record, hello.Target, members, counterAbove, proof));
+        var welcome = new MembershipMessage.Welcome(state.Self.Record, hello.Target, members, counterAbove, proof);
+        step.Send(joiner.Address, welcome with { IsProofOptional = HandshakeProof.IsOptional(state.Options) });
         receiver.SendSuspicion(joiner.Address, step); // If we suspect that it has failed, notifies it, so that it can refute that.
     }
 
@@ -110,7 +111,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
             return;
         }
 
-        if (!HandshakeProof.IsValid(state.Options.Token, welcome))
+        if (!HandshakeProof.IsValid(state.Options, welcome))
         {
             var detail = DescribeMismatch(SettingName.Token, DescribeProof(welcome.Proof), DescribeOwnToken(welcome.Proof));
             step.Report(MembershipViolationKind.OtherToken, sender.Address, detail);
@@ -215,7 +216,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
             return (MembershipViolationKind.OtherClusterName, SettingName.ClusterName, options.ClusterName, hello.ClusterName);
         }
 
-        if (!HandshakeProof.IsValid(options.Token, hello))
+        if (!HandshakeProof.IsValid(options, hello))
         {
             return (MembershipViolationKind.OtherToken, SettingName.Token, DescribeOwnToken(hello.Proof), DescribeProof(hello.Proof));
         }
@@ -237,11 +238,11 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
         $"the {setting} is {theirs} on that node, but {ours} on this node";
 
     private string DescribeOwnToken(ImmutableArray<byte> theirProof) =>
-        state.Options.Token is null ? "not set"
+        state.Options.Token is null ? SharedToken.NotSet
         : theirProof.IsDefaultOrEmpty ? "set"
         : "set to another value";
 
-    private static string DescribeProof(ImmutableArray<byte> proof) => proof.IsDefaultOrEmpty ? "not set" : "set";
+    private static string DescribeProof(ImmutableArray<byte> proof) => proof.IsDefaultOrEmpty ? SharedToken.NotSet : "set";
 
     // A welcome must fit in one message however many members there are. Each node lists the members that follow it in address order, so a
     // joiner that contacts them all learns of every member.

@@ -17,16 +17,21 @@ internal static class HandshakeProof
     public static ImmutableArray<byte> OfWelcome(SharedToken? token, NodeId self, string target) =>
         token is null ? default : token.Prove(Statement("welcome", self, target));
 
-    /// <summary>Whether the sender has the token, or neither node has one.</summary>
-    public static bool IsValid(SharedToken? token, MembershipMessage.Hello hello) =>
-        IsValid(token, hello.Proof, "hello", hello.Self.Node, hello.Target);
+    /// <summary>Whether the sender has the token, or this node and the sender both accept a connection without one.</summary>
+    public static bool IsValid(MembershipOptions options, MembershipMessage.Hello hello) =>
+        IsValid(options, hello.Proof, hello.IsProofOptional, Statement("hello", hello.Self.Node, hello.Target));
 
-    /// <summary>Whether the sender has the token, or neither node has one.</summary>
-    public static bool IsValid(SharedToken? token, MembershipMessage.Welcome welcome) =>
-        IsValid(token, welcome.Proof, "welcome", welcome.Self.Node, welcome.Target);
+    /// <inheritdoc cref="IsValid(MembershipOptions, MembershipMessage.Hello)"/>
+    public static bool IsValid(MembershipOptions options, MembershipMessage.Welcome welcome) =>
+        IsValid(options, welcome.Proof, welcome.IsProofOptional, Statement("welcome", welcome.Self.Node, welcome.Target));
 
-    private static bool IsValid(SharedToken? token, ImmutableArray<byte> proof, string kind, NodeId sender, string target) =>
-        token is null ? proof.IsDefaultOrEmpty : !proof.IsDefaultOrEmpty && token.IsProven(Statement(kind, sender, target), proof.AsSpan());
+    /// <summary>Whether this node's proofs are marked so that a node without a token ignores them.</summary>
+    public static bool IsOptional(MembershipOptions options) => options is { Token: not null, AllowsNodesWithoutToken: true };
+
+    private static bool IsValid(MembershipOptions options, ImmutableArray<byte> proof, bool isOptional, byte[] statement) =>
+        proof.IsDefaultOrEmpty ? options.Token is null || options.AllowsNodesWithoutToken
+        : options.Token is { } token ? token.IsProven(statement, proof.AsSpan())
+        : isOptional;
 
     // Neither the kind nor an address contains a NUL, so different statements never have the same bytes.
     private static byte[] Statement(string kind, NodeId sender, string target)

@@ -147,7 +147,8 @@ internal sealed class PeerContacts(MembershipState state)
         contact.ContactedAt = step.Now;
         var (options, self, to) = (state.Options, state.Self.Record, contact.Address);
         var proof = HandshakeProof.OfHello(options.Token, self.Node, to);
-        step.Send(to, new MembershipMessage.Hello(self, to, ProtocolVersions.Own, options.ClusterName, options.ShardCount, proof));
+        var hello = new MembershipMessage.Hello(self, to, ProtocolVersions.Own, options.ClusterName, options.ShardCount, proof);
+        step.Send(to, hello with { IsProofOptional = HandshakeProof.IsOptional(options) });
     }
 
     private void ScheduleNext(MembershipStep step) =>

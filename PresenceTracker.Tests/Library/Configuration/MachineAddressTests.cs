@@ -40,6 +40,7 @@ public sealed class MachineAddressTests
             NodeHost = "0.0.0.0",
             NodePort = 0,
             NodePublicHost = "auto",
+            Token = "a secret of the cluster",
         };
         if (MachineAddress.Find() is not { } address)
         {

@@ -40,6 +40,7 @@ public sealed class PresenceSettingsTests
             },
             { nameof(PresenceSettings.DiscoveryFile), "", "discovery.file = \"/etc/presence/nodes\"", "/etc/presence/nodes" },
             { nameof(PresenceSettings.WaitForPeers), "False", "wait-for-peers = on", "True" },
+            { nameof(PresenceSettings.AllowNodesWithoutToken), "False", "allow-nodes-without-token = on", "True" },
             { nameof(PresenceSettings.DiscoveryMulticast), "False", "discovery.multicast = on", "True" },
             {
                 nameof(PresenceSettings.DiscoveryMulticastGroup),

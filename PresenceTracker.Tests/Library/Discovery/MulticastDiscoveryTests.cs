@@ -83,6 +83,22 @@ public sealed class MulticastDiscoveryTests : IDisposable
     }
 
     [Fact]
+    public async Task A_node_that_is_adding_a_token_finds_nodes_with_and_without_it_and_is_found_by_those_without()
+    {
+        var token = new SharedToken("a secret of the cluster");
+        var (without, adding, with) = (Join("mine", "a:1"), Join("mine", "b:1", token, isAdding: true), Join("mine", "c:1", token));
+
+        await Eventually.HoldsAsync("the nodes to find each other", Expect.WaitTimeout, async () =>
+        {
+            var found = $"{await FindAsync(without)}; {await FindAsync(adding)}; {await FindAsync(with)}";
+            return found == "b:1; a:1 c:1; " ? null : found;
+        });
+
+        static async Task<string> FindAsync(MulticastDiscovery node) =>
+            string.Join(' ', ((await node.PollAsync(CancellationToken.None)).Addresses ?? []).Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     public async Task A_group_that_cannot_be_joined_reports_one_error_per_poll()
     {
         // An address reserved for documentation (RFC 5737), which no machine has.
@@ -97,9 +113,9 @@ public sealed class MulticastDiscoveryTests : IDisposable
         }
     }
 
-    private MulticastDiscovery Join(string cluster, string self, SharedToken? token = null)
+    private MulticastDiscovery Join(string cluster, string self, SharedToken? token = null, bool isAdding = false)
     {
-        var discovery = new MulticastDiscovery(_group, Loopback, cluster, token, new(self, CountMax: 9, TimeProvider.System));
+        var discovery = new MulticastDiscovery(_group, Loopback, cluster, token, new(self, CountMax: 9, TimeProvider.System)) { AllowsNodesWithoutToken = isAdding };
         _disposables.Add(discovery);
         return discovery;
     }

@@ -55,6 +55,42 @@ public sealed class HandshakeTokenTests
     }
 
     [Theory]
+    [InlineData("none", "optional", true)]
+    [InlineData("optional", "optional", true)]
+    [InlineData("optional", "required", true)]
+    [InlineData("none", "required", false)]
+    [InlineData("waived", "required", false)]
+    [InlineData("optional", "other", false)]
+    [InlineData("optional", "other, optional", false)]
+    [InlineData("required", "other, optional", false)]
+    public void While_a_token_is_added_nodes_of_neighboring_steps_connect_in_both_directions(string one, string other, bool connects)
+    {
+        foreach (var (here, there) in new[] { (one, other), (other, one) })
+        {
+            var a = Started(With(Options(), here));
+            var b = new CoreDriver(With(Options(OwnAddress), there), B);
+
+            var answer = a.Receive(Assert.Single(b.Feed(new MembershipInput.Started()).Sent<MembershipMessage.Hello>()).Message);
+            foreach (var welcome in answer.Sent<MembershipMessage.Welcome>())
+                b.Receive(welcome.Message);
+
+            Assert.Equal((connects, connects), (a.Core.Members.Any(), b.Core.Members.Any()));
+        }
+
+        static MembershipOptions With(MembershipOptions options, string step) =>
+            options with
+            {
+                Token = step switch
+                {
+                    "none" or "waived" => null,
+                    "optional" or "required" => Token,
+                    _ => Other,
+                },
+                AllowsNodesWithoutToken = step is "waived" or "optional" or "other, optional",
+            };
+    }
+
+    [Theory]
     [InlineData(true, false, "set", "not set")]
     [InlineData(false, true, "not set", "set")]
     [InlineData(true, true, "set to another value", "set")]
