@@ -13,7 +13,6 @@ services:
     environment:
       PRESENCE_NODE_PUBLIC_HOST: auto
       PRESENCE_DISCOVERY_DNS: presence:4053
-      PRESENCE_WAIT_FOR_PEERS: "true"
       PRESENCE_HUB_DRAIN_TIMEOUT: 20s
       PRESENCE_STORE: Host=/run/postgresql;Username=presence;Database=presence
       PRESENCE_API_KEY: ${PRESENCE_API_KEY:?Set it to the output of openssl rand -base64 32}

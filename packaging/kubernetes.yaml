@@ -55,7 +55,6 @@ spec:
           env:
             - { name: PRESENCE_NODE_PUBLIC_HOST, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             # If a new pod cannot find or reach the others, the rollout stalls instead of replacing them.
-            - { name: PRESENCE_WAIT_FOR_PEERS, value: "true" }
             - { name: PRESENCE_DISCOVERY_DNS, value: "presence-nodes:4053" }
             - { name: PRESENCE_HUB_DRAIN_TIMEOUT, value: 20s }
             - { name: PRESENCE_API_KEY, valueFrom: { secretKeyRef: { name: presence, key: api-key } } }

@@ -30,10 +30,10 @@ public sealed class HostDiscoveryTests(ITestOutputHelper output)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task With_WaitForPeers_and_multicast_a_Host_waits_for_a_second_one(bool meetsOnlyThroughSeeds)
+    public async Task With_multicast_a_Host_waits_for_a_second_one(bool meetsOnlyThroughSeeds)
     {
         var group = $"239.255.40.53:{FreePorts.Take()}";
-        string[] multicast = ["--wait-for-peers", "--discovery-multicast", "--token", Token, "--discovery-multicast-group"];
+        string[] multicast = ["--discovery-multicast", "--token", Token, "--discovery-multicast-group"];
         await using var first = HostProcess.Launch(new(FreePorts.Take(), FreePorts.Take(), [], [.. multicast, group]));
         await AssertWaitsAsync(first);
 

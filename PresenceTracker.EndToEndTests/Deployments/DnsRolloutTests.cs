@@ -106,7 +106,7 @@ public sealed class DnsRolloutTests : IAsyncLifetime
     private HostProcess[] Launch(string file, params int[] indexes)
     {
         var variables = Regex
-            .Matches(Repository.Read("packaging", file), @"(PRESENCE_(?:DISCOVERY_DNS|WAIT_FOR_PEERS))(?:, value)?: ""?([\w:-]+)")
+            .Matches(Repository.Read("packaging", file), @"(PRESENCE_DISCOVERY_DNS)(?:, value)?: ""?([\w:-]+)")
             .ToDictionary(match => match.Groups[1].Value, match => match.Groups[2].Value);
         var options = new HostProcessOptions(5000, NodePort, Seeds: [], "--insecure") { Variables = variables };
         var machines = indexes.Select(index => _network.All[index]);

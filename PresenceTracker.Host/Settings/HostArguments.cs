@@ -50,7 +50,10 @@ internal static partial class HostArguments
             previousOption = name;
 
             var next = i + 1 < arguments.Count && !arguments[i + 1].StartsWith(Prefix, StringComparison.Ordinal) ? arguments[i + 1] : null;
-            if (value is null && (option.Value is not null || (next is not null && PlainText.Flag(next) is not null)))
+
+            // Without a value, a switch means on, whatever its default.
+            var needsValue = option.Value is not null && (option.Value != "on/off" || next is not null);
+            if (value is null && (needsValue || (next is not null && PlainText.Flag(next) is not null)))
             {
                 if (next is null)
                 {

@@ -147,6 +147,9 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
         options.HoconDocument = Node.HoconDocument;
         options.Transport = Node.Transport;
         options.Store = Node.Store;
+
+        // Servers that accept different credentials serve different applications.
+        options.ApplicationKey = string.Join('\0', [ApiKey, reader.Text(HostOption.JwtIssuer.Name), .. Tokens?.Secrets ?? []]);
         options.SectionValues.Override(
             from value in values
             where !value.IsBlank && ReferenceSetting.Find(value.Key) is not null

@@ -64,6 +64,9 @@ public sealed class GossipCore
             case GossipInput.SeedsPending seeds:
                 _sync.HaveAllSeedsAnswered = seeds.Unanswered == 0;
                 break;
+            case GossipInput.MayStartAlone:
+                _sync.MayStartAlone = true;
+                break;
             case GossipInput.LocalChange change:
                 _pushes.OnLocalChange(change, step);
                 break;

@@ -24,6 +24,9 @@ public abstract record GossipInput : IPartMessage
     /// </summary>
     public sealed record SeedsPending(int Unanswered) : GossipInput;
 
+    /// <summary>Meets <see cref="PeerRequirement.AnyPeer"/> without a peer, so that the wait for the seeds times out.</summary>
+    internal sealed record MayStartAlone : GossipInput;
+
     /// <summary>A peer is up: it is new, or it has returned from down.</summary>
     public sealed record PeerUp(NodeId Peer) : GossipInput;
 
@@ -120,6 +123,7 @@ public static class PeerInputs
             MembershipEffect.NodeRemoved(var node, _) => [new GossipInput.PeerGone(node)],
             MembershipEffect.NodeRenamed(var old, var record) => [new GossipInput.PeerGone(old), new GossipInput.PeerUp(record.Node)],
             MembershipEffect.SeedsContacted(var unanswered) => [new GossipInput.SeedsPending(unanswered.Length)],
+            MembershipEffect.MayStartAlone => [new GossipInput.MayStartAlone()],
             MembershipEffect.StateHashDiffers(var node) => [new GossipInput.StateHashDiffers(node)],
             _ => [],
         };

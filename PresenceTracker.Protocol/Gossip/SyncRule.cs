@@ -34,13 +34,16 @@ internal sealed class SyncRule(GossipState state)
     /// <summary>Whether no seed (a configured address that this node contacts at startup) is left to wait for.</summary>
     public bool HaveAllSeedsAnswered { get; set; }
 
+    /// <inheritdoc cref="GossipInput.MayStartAlone"/>
+    public bool MayStartAlone { get; set; }
+
     /// <summary>Whether no peer has the cluster's state, and a node that must respond first may have it.</summary>
     public bool IsWaitingForPeers => !IsSynced && !HasRequiredPeers && state.Peers.All.All(peer => peer.SyncState != PeerSyncState.Synced);
 
     private bool HasRequiredPeers =>
         state.Options.RequiredPeers switch
         {
-            PeerRequirement.AnyPeer => HaveAllSeedsAnswered || _hasHadPeer,
+            PeerRequirement.AnyPeer => HaveAllSeedsAnswered || _hasHadPeer || MayStartAlone,
             PeerRequirement.AllSeeds => HaveAllSeedsAnswered,
             _ => true,
         };

@@ -23,6 +23,7 @@ public sealed class MembershipCore
     private readonly Suspicions _suspicions;
     private readonly UpdateReceiver _receiver;
     private readonly Handshake _handshake;
+    private readonly DefaultPort _defaultPort;
     private readonly FailureDetector _detector;
     private readonly IndirectProbes _indirectProbes;
     private bool _isStarted;
@@ -41,6 +42,7 @@ public sealed class MembershipCore
         _refuter = new Refuter(_state, _dissemination, _contacts);
         _suspicions = new Suspicions(_state, _dissemination);
         _receiver = new UpdateReceiver(_state, _dissemination, _suspicions, _contacts, _refuter);
+        _defaultPort = new DefaultPort(_state, _contacts);
         _handshake = new Handshake(_state, _contacts, _refuter, _receiver);
         _detector = new FailureDetector(_state, _dissemination, _suspicions);
         _indirectProbes = new IndirectProbes(_state, _dissemination);
@@ -206,6 +208,7 @@ public sealed class MembershipCore
                 break;
             // This periodic timer also drives the housekeeping. OnContactDue returns false if the timer is outdated.
             case MembershipTimer.ContactDue when _contacts.OnContactDue(timer.Token, step):
+                _defaultPort.CheckTimeouts(step);
                 _state.Members.RemoveOverdue(step);
                 _suspicions.NotifySuspects(step);
                 _suspicions.SendMissedFailures(step);
@@ -228,7 +231,10 @@ public sealed class MembershipCore
             case MembershipMessage.Hello hello when IsOwn(hello.Self):
                 _handshake.OnOwnHello(hello, step);
                 break;
-            case MembershipMessage.Hello hello when _handshake.CheckSettings(hello, step) && IsAcceptable(hello.Self, step):
+            case MembershipMessage.Hello received
+                when _defaultPort.Filter(received, step) is { } hello
+                    && _handshake.CheckSettings(hello, step)
+                    && IsAcceptable(hello.Self, step):
                 _handshake.OnHello(hello, step);
                 break;
             case MembershipMessage.Welcome welcome when IsAcceptable(welcome.Self, step):
@@ -258,7 +264,7 @@ public sealed class MembershipCore
             case MembershipMessage.Announcement announcement:
                 TryAccept(announcement.Self, announcement.Updates, willReply: false, step);
                 break;
-            case MembershipMessage.Refused refused:
+            case MembershipMessage.Refused refused when !_defaultPort.OnRefused(refused, from, step):
                 _handshake.OnRefused(refused, from, step);
                 break;
             case MembershipMessage.RemovalNotice notice:

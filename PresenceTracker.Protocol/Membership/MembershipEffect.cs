@@ -71,6 +71,9 @@ public abstract record MembershipEffect : IPartMessage
     /// </summary>
     public sealed record SeedsContacted(ImmutableArray<string> Unanswered) : MembershipEffect;
 
+    /// <summary>This node may start a cluster although no seed has answered, for example because it is one of its own seeds.</summary>
+    internal sealed record MayStartAlone : MembershipEffect;
+
     /// <summary>A member's probe or acknowledgement carried a hash of the replicated state that differs from this idle node's.</summary>
     public sealed record StateHashDiffers(NodeId Node) : MembershipEffect;
 

@@ -40,6 +40,9 @@ public sealed record MembershipOptions
     /// <summary>Whether this node also connects to nodes that have no token, so that a running cluster can get one.</summary>
     internal bool AllowsNodesWithoutToken { get; init; }
 
+    /// <summary>Null in an application's own actor system, whose port is not ours.</summary>
+    internal DefaultPortOptions? DefaultPort { get; init; }
+
     /// <summary>The settings of the failure detector. Default: <see cref="SwimOptions.Lan"/>.</summary>
     public SwimOptions Swim { get; init; } = SwimOptions.Lan;
 

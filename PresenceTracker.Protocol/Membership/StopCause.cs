@@ -34,4 +34,7 @@ public static class SettingName
     public const string Token = "token";
 
     public const string ShardCount = "shard count";
+
+    /// <summary>A copy of the application in another folder holds the default port, and has peers.</summary>
+    internal const string ApplicationFolder = "application's folder";
 }

@@ -13,7 +13,7 @@ public sealed class WaitForPeersTests : VirtualNodesTest
     private volatile string[]? _found;
 
     [Fact]
-    public async Task Without_the_option_a_node_whose_lookup_fails_becomes_ready_alone()
+    public async Task With_the_option_off_a_node_whose_lookup_fails_becomes_ready_alone()
     {
         var node = StartDiscovering(options => options.WaitForPeers = false);
 
@@ -100,13 +100,38 @@ public sealed class WaitForPeersTests : VirtualNodesTest
     }
 
     [Fact]
+    public async Task A_node_without_seeds_is_ready_at_once()
+    {
+        var node = StartWithSeeds();
+
+        Assert.InRange(await Time.UntilAsync(() => node.IsReady), TimeSpan.Zero, Seconds(1));
+    }
+
+    [Fact]
+    public async Task A_node_among_its_own_seeds_starts_alone_after_10_s_and_merges_later()
+    {
+        var old = await StartWithBanAsync();
+        var port = InMemoryTransport.ReservePort();
+        InMemoryTransport.Of(old).LosesFrames = true;
+        var node = StartNode(
+            options => Array.ForEach([old.Self.Address, InMemoryTransport.AddressOf(port)], options.Seeds.Add),
+            $"akka.remote.memory.port = {port}"
+        ).Tracker;
+
+        Assert.InRange(await Time.UntilAsync(() => node.IsReady), Seconds(10), Seconds(13));
+
+        InMemoryTransport.Of(old).LosesFrames = false;
+        await Time.UntilAsync(() => node.FindBan(Room, "troll") is not null);
+    }
+
+    [Fact]
     public async Task A_waiting_node_rejects_clients_and_leases_so_that_they_try_another_node()
     {
         var starting = HubApp.StartInMemoryAsync(waitsUntilReady: false, add: services => services.Configure<PresenceTrackerOptions>(
                 options =>
                 {
                     (options.SystemClock, options.Hocon) = (Time, VirtualAkka.Hocon + InMemoryTransport.Hocon);
-                    (options.WaitForPeers, options.DiscoveryCallback) = (true, LookUpAsync);
+                    options.DiscoveryCallback = LookUpAsync;
                 }
             ));
         var app = DisposeAfterTest(await starting);
@@ -139,7 +164,7 @@ public sealed class WaitForPeersTests : VirtualNodesTest
     }
 
     private Tracker StartWithSeeds(params string[] seeds) =>
-        StartNode(options => Array.ForEach(seeds, options.Seeds.Add), "presence.wait-for-peers = on").Tracker;
+        StartNode(options => Array.ForEach(seeds, options.Seeds.Add)).Tracker;
 
     private Tracker[] StartSeveral(int count) => [.. Enumerable.Range(0, count).Select(_ => StartDiscovering())];
 
@@ -149,7 +174,7 @@ public sealed class WaitForPeersTests : VirtualNodesTest
 
         void Configure(PresenceTrackerOptions options)
         {
-            (options.WaitForPeers, options.DiscoveryCallback) = (true, LookUpAsync);
+            options.DiscoveryCallback = LookUpAsync;
             configure?.Invoke(options);
         }
     }

@@ -33,7 +33,7 @@ public sealed class InMemoryTransport : Akka.Remote.Transport.Transport
     {
         (System, Config, SchemeIdentifier) = (system, config, "memory");
         MaximumPayloadBytes = 2 * WireLimits.MessageBytesMax;
-        _address = new Address(SchemeIdentifier, system.Name, Host, Interlocked.Increment(ref _lastPort));
+        _address = new Address(SchemeIdentifier, system.Name, Host, config.HasPath("port") ? config.GetInt("port") : ReservePort());
     }
 
     /// <summary>Whether the frames that this node writes are silently dropped.</summary>
@@ -41,6 +41,11 @@ public sealed class InMemoryTransport : Akka.Remote.Transport.Transport
 
     /// <summary>This node's ends of its open connections.</summary>
     public IReadOnlySet<object> Connections => _ends.Keys.ToHashSet<object>();
+
+    /// <summary>Returns an unused port. To know a node's address in advance, set it as <c>akka.remote.memory.port</c>.</summary>
+    public static int ReservePort() => Interlocked.Increment(ref _lastPort);
+
+    public static string AddressOf(int port) => $"{Host}:{port}";
 
     public static InMemoryTransport Of(Tracker tracker) => Listening[tracker.Self.Address];
 

@@ -96,7 +96,7 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerAct
             RoundInterval = settings.GossipInterval,
             FanOut = settings.GossipFanOut,
             RequiredPeers =
-                !settings.WaitForPeers ? PeerRequirement.None
+                !settings.ExpectsPeers ? PeerRequirement.None
                 : settings.HasLookup ? PeerRequirement.AllSeeds
                 : PeerRequirement.AnyPeer,
         };

@@ -39,7 +39,7 @@ internal sealed class NodeRuntime : INodeContext
         LeaseClock = StartLeaseClock(systemClock);
         Lifecycle = new NodeLifecycle(systemClock);
         Ports = new PeerPorts(systemClock);
-        PeerWait = new PeerWait(settings.WaitForPeers);
+        PeerWait = new PeerWait(settings.ExpectsPeers);
         LastSeen = new LastSeenTimes(this, settings.LastSeenRetention, store);
         Refs = new RefSource(startedAs.Incarnation.ProcessId);
         Views = [.. Enumerable.Range(0, settings.ShardCount).Select(_ => new ShardView(LastSeen))];
@@ -119,6 +119,9 @@ internal sealed class NodeRuntime : INodeContext
     public GossipView Gossip { get; } = new();
 
     public PeerWait PeerWait { get; }
+
+    /// <inheritdoc cref="MembershipOptions.DefaultPort"/>
+    public DefaultPortOptions? DefaultPort { get; init; }
 
     public LoginRegistry Logins { get; }
 

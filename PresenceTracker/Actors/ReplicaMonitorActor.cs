@@ -45,6 +45,8 @@ internal sealed class ReplicaMonitorActor : PartActor
     private readonly Action<LoadSample> _onLoadSampled;
     private readonly LogThrottle _waitLog;
     private Discovered _discovered;
+    private ImmutableArray<string> _unansweredSeeds = [];
+    private bool _mayStartAlone;
     private readonly MembershipLog _membershipLog = new(Context.System);
 
     /// <param name="resolve">Resolves a seed's host name to its addresses; null to use DNS.</param>
@@ -52,7 +54,7 @@ internal sealed class ReplicaMonitorActor : PartActor
         : base(runtime, Part.Monitor)
     {
         var (system, self) = ((ExtendedActorSystem)Context.System, runtime.StartedAs.Address);
-        var options = OptionsOf(runtime.Settings, hasDiscovery: !discoveries.IsEmpty);
+        var options = OptionsOf(runtime.Settings, hasDiscovery: !discoveries.IsEmpty) with { DefaultPort = runtime.DefaultPort };
         (_discoveries, _addressesMax) = (discoveries, options.AddressesMax);
         _trackerProbe = runtime.Settings.IsInAkkaCluster ? new TrackerProbe(Self) : null;
         _peers = new RemotePeers(system, runtime.Ports, Name, _trackerProbe);
@@ -107,6 +109,7 @@ internal sealed class ReplicaMonitorActor : PartActor
 
         Context.System.EventStream.Subscribe(Self, typeof(AssociationEvent));
         Handle(new MembershipInput.Started());
+        CheckMayStartAlone();
         Runtime.Load.MeasuringPresences += Runtime.EstimatePresenceBytes;
         Runtime.Load.Sampled += _onLoadSampled;
         if (Runtime.Ports.Link is { } link)
@@ -163,6 +166,7 @@ internal sealed class ReplicaMonitorActor : PartActor
                 break;
             case ActorIdentity answer:
                 _trackerProbe?.OnIdentity(answer);
+                CheckMayStartAlone();
                 break;
             case AssociationEvent { RemoteAddress: { Host: { } host, Port: { } port } } change:
                 OnConnectionChanged($"{host}:{port}", change);
@@ -193,6 +197,7 @@ internal sealed class ReplicaMonitorActor : PartActor
                 break;
             case AliasesDue due when _seeds.Resolved(due.Seed.Seed, due.Seed.Addresses):
                 Handle(CurrentSeeds()); // The condition has stored the aliases, and they changed the addresses to contact.
+                CheckMayStartAlone();
                 break;
             case ResolveSeedsDue:
                 _seedResolver.Begin(Self);
@@ -225,6 +230,7 @@ internal sealed class ReplicaMonitorActor : PartActor
                 RefreshMembers();
                 break;
             case MembershipEffect.SeedsContacted(var unanswered):
+                _unansweredSeeds = unanswered;
                 Runtime.PeerWait.SetUnansweredSeeds(unanswered);
                 break;
             case MembershipEffect.PeerStalled:
@@ -261,6 +267,17 @@ internal sealed class ReplicaMonitorActor : PartActor
         Context.ActorOf(props.WithDeploy(Deploy.Local).WithDispatcher(PresenceConfig.Dispatcher), name);
 
     private void Handle(MembershipInput input) => _part.Receive(input, this);
+
+    // As in Cassandra, a node among its own seeds may start a cluster. So may one whose Akka.Cluster has no other tracker.
+    private void CheckMayStartAlone()
+    {
+        var isOnlyTracker = _trackerProbe is not null && !_unansweredSeeds.IsEmpty && _unansweredSeeds.All(_trackerProbe.HasNoTracker);
+        if (!_mayStartAlone && (_seeds.IncludesSelf || isOnlyTracker))
+        {
+            _mayStartAlone = true;
+            Tell(Part.Coordinator, new MembershipEffect.MayStartAlone());
+        }
+    }
 
     private MembershipEnvelope EnvelopeFor(string address, MembershipMessage message) =>
         new(Runtime.StartedAs.Address, message)

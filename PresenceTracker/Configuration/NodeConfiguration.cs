@@ -9,6 +9,9 @@ namespace PresenceTracker.Configuration;
 /// <param name="HasConfiguredPort">Whether any source sets the port, even to its default.</param>
 internal sealed record NodeConfiguration(Config Config, PresenceSettings Settings, NodeTls? Tls, bool HasConfiguredPort)
 {
+    /// <inheritdoc cref="MembershipOptions.DefaultPort"/>
+    public DefaultPortOptions? DefaultPort { get; init; }
+
     public NodeConfiguration OnFreePort() =>
         this with
         {

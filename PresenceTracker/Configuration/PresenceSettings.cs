@@ -363,6 +363,9 @@ public sealed partial class PresenceSettings
             (TransportConfig.Option, Transport?.Name ?? "")
         );
 
+    /// <summary>Whether <see cref="WaitForPeers"/> is on, and a setting names other nodes to wait for.</summary>
+    internal bool ExpectsPeers => WaitForPeers && (IsInAkkaCluster || !DiscoverySettings().IsEmpty);
+
     /// <summary>Whether a lookup can name all running nodes. Fixed seeds and multicast cannot.</summary>
     internal bool HasLookup => DiscoverySettings().Any(setting => setting.Key is not ("presence.seeds" or "presence.discovery.multicast"));
 

@@ -30,6 +30,7 @@ public sealed class PresenceTrackerOptions
     /// <summary>
     /// The port to listen on for other nodes; 0 for any free port. Default: 4053. A node on a loopback address without a configured
     /// port, seeds or discovery uses a free port if 4053 is taken. In the Development environment, so does one on any other address.
+    /// In other environments, the node then joins the process on port 4053 if that is the same application.
     /// </summary>
     public int NodePort
     {
@@ -103,14 +104,17 @@ public sealed class PresenceTrackerOptions
 
     /// <summary>
     /// Whether a starting node stays unready while a lookup fails or the nodes that it expects do not respond, so that a rolling deployment
-    /// cannot replace a cluster that it cannot reach. Default: false, with which the node becomes ready alone after 10 seconds.
+    /// cannot replace a cluster that it cannot reach. Default: true. If false, the node becomes ready alone after 10 seconds.
     /// </summary>
-    /// <remarks>The wait has no timeout. <see cref="Tracker.WhyNotReady"/> names what the node waits for.</remarks>
+    /// <remarks>
+    /// A node that is among its own <see cref="Seeds"/> also becomes ready alone after 10 seconds. Otherwise the wait has no timeout.
+    /// <see cref="Tracker.WhyNotReady"/> names what the node waits for.
+    /// </remarks>
     public bool WaitForPeers
     {
         get;
         set => field = Assign(WaitForPeersKey, value);
-    }
+    } = true;
 
     /// <summary>
     /// A callback that discovers nodes by returning their addresses as <c>host:port</c>, for example from your database. Its argument is
@@ -191,6 +195,9 @@ public sealed class PresenceTrackerOptions
 
     /// <summary>Whether the options were read from a section, which then replaces the default <c>Presence</c> section.</summary>
     internal bool HasSection { get; set; }
+
+    /// <summary>Tells applications apart that run the same program from the same folder. See <c>FreePortFallback</c>.</summary>
+    internal string ApplicationKey { get; set; } = "";
 
     /// <summary>How long a forwarded call waits for the node that holds the presence. Only tests change it.</summary>
     internal TimeSpan ForwardingTimeout { get; set; } = new LeaseOptions().AnswerWait;
@@ -330,8 +337,8 @@ public sealed class PresenceTrackerOptions
             yield return SettingValue.Of(WithoutTokenKey, nameof(AllowNodesWithoutToken), "on");
         if (Seeds.Count > 0)
             yield return SettingValue.Of("seeds", nameof(Seeds), Seeds);
-        if (WaitForPeers)
-            yield return SettingValue.Of(WaitForPeersKey, nameof(WaitForPeers), "on");
+        if (!WaitForPeers)
+            yield return SettingValue.Of(WaitForPeersKey, nameof(WaitForPeers), "off");
         if (DiscoveryDns.Count > 0)
             yield return SettingValue.Of("discovery.dns", nameof(DiscoveryDns), DiscoveryDns);
         if (DiscoveryFile is not null)

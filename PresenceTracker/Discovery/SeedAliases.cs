@@ -36,6 +36,9 @@ internal sealed class SeedAliases(ImmutableArray<string> seeds, string self, int
                 .Take(countMax),
         ];
 
+    /// <summary>Whether a configured seed is this node's address, or a name that has resolved to it.</summary>
+    public bool IncludesSelf { get; private set; } = seeds.Contains(self, StringComparer.OrdinalIgnoreCase);
+
     /// <summary>The seeds that still need a DNS lookup, with their host names.</summary>
     public IEnumerable<(string Seed, string Host)> PendingLookups =>
         _bySeed.Keys.Where(NeedsLookup).Select(seed => (seed, NodeAddress.HostOf(seed)));
@@ -84,6 +87,8 @@ internal sealed class SeedAliases(ImmutableArray<string> seeds, string self, int
         {
             isSelf = false;
         }
+
+        IncludesSelf |= isSelf && seeds.Contains(seed, StringComparer.Ordinal);
 
         // Skip scoped addresses such as fe80::1%2, which no node advertises.
         var aliases = found.Select(address => AliasOf(address, port)).Where(alias => NodeAddress.IsValid(alias)).Take(ResolvedMax);

@@ -37,8 +37,12 @@ public sealed class ClusterMismatchException(string setting, string expected, st
             + (OptionOf(setting) is { } option ? $" (option: {option})" : "")
             + (setting == SettingName.Release && expected == ReleaseNumber.Unsupported ? $". {ReleaseNumber.Advice}" : "")
             + (setting == SettingName.Token && expected == SharedToken.NotSet ? AddTokenAdvice : "")
+            + (setting == SettingName.ApplicationFolder ? DefaultPortAdvice : "")
     )
 {
+    private const string DefaultPortAdvice =
+        ". That cluster holds the default node port. Set NodePort (--node-port) to 0. To join that cluster, also list its nodes in Seeds";
+
     private const string AddTokenAdvice =
         ". To add a token to a running cluster, also set AllowNodesWithoutToken (--allow-nodes-without-token) until all nodes have it";
 

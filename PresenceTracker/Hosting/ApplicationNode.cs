@@ -86,12 +86,7 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
         PresenceNode node;
         try
         {
-            node = FreePortFallback.Start(
-                options,
-                configuration,
-                loggers,
-                services.GetService<IHostEnvironment>()?.IsDevelopment() == true
-            );
+            node = FreePortFallback.Start(options, configuration, loggers, services.GetService<IHostEnvironment>());
         }
         catch (NodeStartException failure)
             when (FreePortFallback.IsPortUnavailable(failure) && !hasOwnSection && !configuration.HasConfiguredPort)

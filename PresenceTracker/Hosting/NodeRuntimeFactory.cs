@@ -30,6 +30,7 @@ internal static class NodeRuntimeFactory
             Load = hasFakeClock ? ProcessLoad.Unsampled(clock) : ProcessLoad.Shared,
             HasFakeClock = hasFakeClock,
             LeaseOptions = nodeSetup?.LeaseOptions ?? new(),
+            DefaultPort = nodeSetup?.DefaultPort,
             RandomSeed = RandomUInt64(),
         };
         runtime.Ports.DialFailed = error => runtime.Background.ReportFailure("port-probe", error);

@@ -38,13 +38,12 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
     /// <exception cref="PresenceConfigurationException">One or more options are invalid. The exception lists all of them.</exception>
     /// <exception cref="NodeStartException">The node cannot listen, for example because a configured port is in use.</exception>
     public static PresenceNode Start(PresenceTrackerOptions options) =>
-        FreePortFallback.Start(options, options.Read(), options.LoggerFactory, isDevelopment: false);
+        FreePortFallback.Start(options, options.Read(), options.LoggerFactory, environment: null);
 
     /// <summary>
-    /// Starts a node and waits until it has joined the cluster and synchronized its state. If it finds no other node, it is ready after at
-    /// most 10 seconds. With <see cref="PresenceTrackerOptions.WaitForPeers"/>, it instead waits for the nodes that it expects, without a
-    /// timeout. With a store, it also waits until it has the bans from the store or from another node. With a transport, it waits until it
-    /// has connected to it.
+    /// Starts a node and waits until it has joined the cluster and synchronized its state. If its seeds do not respond, it keeps waiting:
+    /// see <see cref="PresenceTrackerOptions.WaitForPeers"/>. With a store, it also waits until it has the bans from the store or from
+    /// another node. With a transport, it waits until it has connected to it.
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait and stops the node.</param>
     /// <inheritdoc cref="Start(PresenceTrackerOptions)"/>
@@ -165,7 +164,7 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
             Environment.SetEnvironmentVariable(HeapArenasVariable, "1");
 
         var logger = ConfigurationFactory.ParseString(loggers is null ? ConsoleLogger.Config : HostLogger.Config);
-        var nodeSetup = new SystemSetup(configuration.Settings, options.ForwardingTimeout, loggers);
+        var nodeSetup = new SystemSetup(configuration.Settings, options.ForwardingTimeout, loggers) { DefaultPort = configuration.DefaultPort };
         Setup?[] setups =
         [
             nodeSetup,
@@ -199,6 +198,8 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
         public ILoggerFactory? Loggers { get; } = loggers;
 
         public PresenceSettings Settings { get; } = settings;
+
+        public DefaultPortOptions? DefaultPort { get; init; }
 
         public LeaseOptions LeaseOptions { get; } = new() { AnswerWait = forwardingTimeout };
 

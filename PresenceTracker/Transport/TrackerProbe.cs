@@ -36,6 +36,10 @@ internal sealed class TrackerProbe(IActorRef replyTo)
             _waiting[path] = (actor, hello);
     }
 
+    /// <summary>Whether the member at this <c>host:port</c> has replied that it runs no tracker.</summary>
+    public bool HasNoTracker(string address) =>
+        _exists.Any(known => !known.Value && known.Key.Contains($"@{address}/", StringComparison.Ordinal));
+
     public void OnIdentity(ActorIdentity answer)
     {
         // A reply can be forged, so the handshake goes to the actor that was queried, and never to the reply's subject.

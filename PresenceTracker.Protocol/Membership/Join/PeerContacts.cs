@@ -17,7 +17,8 @@ internal sealed class PeerContacts(MembershipState state)
 
     public void Start(MembershipStep step)
     {
-        SetSeeds(state.Options.Seeds, state.Options.AwaitsMoreSeeds, step);
+        var seeds = state.Options.DefaultPort?.HeldAddress is { } holder ? [holder] : state.Options.Seeds;
+        SetSeeds(seeds, state.Options.AwaitsMoreSeeds, step);
         ScheduleNext(step);
         StartFirstContact(step);
     }
@@ -147,7 +148,8 @@ internal sealed class PeerContacts(MembershipState state)
         contact.ContactedAt = step.Now;
         var (options, self, to) = (state.Options, state.Self.Record, contact.Address);
         var proof = HandshakeProof.OfHello(options.Token, self.Node, to);
-        var hello = new MembershipMessage.Hello(self, to, ProtocolVersions.Own, options.ClusterName, options.ShardCount, proof);
+        var cluster = DefaultPort.ClusterNameFor(to, options);
+        var hello = new MembershipMessage.Hello(self, to, ProtocolVersions.Own, cluster, options.ShardCount, proof);
         step.Send(to, hello with { IsProofOptional = HandshakeProof.IsOptional(options) });
     }
 

@@ -17,7 +17,7 @@ public sealed class NotReadyTests : WebServerTest
         await _seed.PutAsync(Room, "alice");
         _supervisor = (IInternalActorRef)await _seed.Node.System.ActorSelection("/system/presence").ResolveOne(Expect.WaitTimeout);
         _supervisor.Suspend();
-        _joiner = DisposeAfterTest(await HostNode.StartUnreadyAsync("--seeds", _seed.Tracker.Self.Address));
+        _joiner = DisposeAfterTest(await HostNode.StartUnreadyAsync("--wait-for-peers", "off", "--seeds", _seed.Tracker.Self.Address));
     }
 
     [Fact]

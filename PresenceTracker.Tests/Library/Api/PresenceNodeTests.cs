@@ -133,6 +133,7 @@ public sealed class PresenceNodeTests
             new PresenceTrackerOptions
             {
                 NodePort = 0,
+                WaitForPeers = false,
                 DiscoveryFile = folder.Write("nodes", $"127.0.0.1:{FreePorts.Take()}"),
                 LoggerFactory = loggers,
                 TimeProvider = clock,

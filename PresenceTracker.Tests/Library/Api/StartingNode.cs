@@ -18,6 +18,7 @@ internal sealed class StartingNode : IAsyncDisposable
             {
                 NodePort = 0,
                 Seeds = { $"127.0.0.1:{FreePorts.Take()}" },
+                WaitForPeers = false,
                 Hocon = InMemoryTransport.Hocon,
                 TimeProvider = _clock,
                 LoggerFactory = _loggers,

@@ -39,7 +39,7 @@ public sealed class PresenceSettingsTests
                 "presence.example:4053 _node._tcp.presence.example"
             },
             { nameof(PresenceSettings.DiscoveryFile), "", "discovery.file = \"/etc/presence/nodes\"", "/etc/presence/nodes" },
-            { nameof(PresenceSettings.WaitForPeers), "False", "wait-for-peers = on", "True" },
+            { nameof(PresenceSettings.WaitForPeers), "True", "wait-for-peers = off", "False" },
             { nameof(PresenceSettings.AllowNodesWithoutToken), "False", "allow-nodes-without-token = on", "True" },
             { nameof(PresenceSettings.DiscoveryMulticast), "False", "discovery.multicast = on", "True" },
             {
