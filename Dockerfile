@@ -20,6 +20,11 @@ COPY packaging/container.json .
 # Without the last line, .NET waits ten times as long on a single CPU before it optimizes hot code.
 ENV ASPNETCORE_HTTP_PORTS= \
     DOTNET_TC_DelaySingleProcMultiplier=1
+
+# The default store. A volume stays writable with a read-only root file system. Group 0 is for platforms that choose the user ID.
+ENV STATE_DIRECTORY=/var/lib/presence
+RUN install -d -o $APP_UID -g 0 -m 770 /var/lib/presence
+VOLUME /var/lib/presence
 USER $APP_UID
 EXPOSE 5000 4053
 

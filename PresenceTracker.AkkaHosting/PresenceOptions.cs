@@ -36,6 +36,9 @@ public sealed class PresenceOptions
     /// <inheritdoc cref="PresenceTrackerOptions.Store"/>
     public ITrackerStore? Store { get; set; }
 
+    /// <inheritdoc cref="PresenceTrackerOptions.AllowBansWithoutStore"/>
+    public bool? AllowBansWithoutStore { get; set; }
+
     /// <summary>Whether the tracker or Akka.Cluster decides which nodes are in the cluster. Must be the same on all nodes.</summary>
     public PresenceMembership? Membership { get; set; }
 
@@ -86,6 +89,7 @@ public sealed class PresenceOptions
         Add("shards", Shards?.ToString(CultureInfo.InvariantCulture), nameof(Shards));
         Add("leave-grace", LeaveGrace?.TotalMilliseconds.ToString("0 'ms'", CultureInfo.InvariantCulture), nameof(LeaveGrace));
         Add("lease-handover", LeaseHandover?.ToString().ToLowerInvariant(), nameof(LeaseHandover));
+        Add("allow-bans-without-store", AllowBansWithoutStore?.ToString().ToLowerInvariant(), nameof(AllowBansWithoutStore));
         Add("membership.kind", membershipKind, nameof(Membership));
         Add("cluster.role", Role);
         Add("cluster.gateway", Gateway?.ToString().ToLowerInvariant(), nameof(Gateway));

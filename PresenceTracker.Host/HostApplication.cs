@@ -39,6 +39,7 @@ internal static partial class HostApplication
     {
         var builder = SettingsFile.CreateBuilder();
         var settings = ReadSettings(builder, arguments);
+        settings.AddDefaultStore();
         if (settings.AllowedHosts is { } hosts)
             builder.Configuration[AllowedHosts] = hosts;
         FrameworkSettings.IgnoreEmptyLogLevels(builder.Configuration);

@@ -40,7 +40,20 @@ internal static partial class SqliteConnectionString
             throw Invalid("encrypted files are not supported");
 
         settings.DataSource = RelativePaths.Resolve(path);
+        CheckNoOtherFile(settings.DataSource, inWorkingDirectory: Path.GetFullPath(path));
         return settings;
+    }
+
+    /// <summary>In a Windows service, a relative path could mean two files. An empty store must not hide the other one.</summary>
+    public static void CheckNoOtherFile(string path, string inWorkingDirectory)
+    {
+        if (path != inWorkingDirectory && File.Exists(inWorkingDirectory))
+        {
+            throw new ArgumentException(
+                $"The store {inWorkingDirectory} is in the Windows folder, but its relative path means {path}. "
+                    + "Move the file there together with its -wal and -shm files, or use an absolute path."
+            );
+        }
     }
 
     private static ArgumentException Invalid(string cause) =>

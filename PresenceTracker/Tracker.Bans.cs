@@ -12,6 +12,8 @@ public sealed partial class Tracker
     /// </summary>
     public const string BansTopic = ReservedTopics.Bans;
 
+    private static readonly TimeSpan UnstoredBanMax = TimeSpan.FromHours(1);
+
     /// <summary>
     /// Raised with the key and the ban when this node learns of a new or changed ban, regardless of which node created it. If your code
     /// serves connections of its own, handle this event to stop sending to the banned user.
@@ -57,12 +59,15 @@ public sealed partial class Tracker
     /// The ban replaces any earlier ban of the same key and topic. If nodes decide differently during a network partition, the latest ban
     /// or unban wins when it heals. Without a <see cref="PresenceTrackerOptions.Store"/>, bans are lost if every node stops.
     /// </remarks>
-    /// <param name="time">How long the ban lasts. Must be greater than zero.</param>
+    /// <param name="time">
+    /// How long the ban lasts. Must be greater than zero. Without a store, at most one hour, unless
+    /// <see cref="PresenceTrackerOptions.AllowBansWithoutStore"/> is set.
+    /// </param>
     /// <param name="reason">Text that is shown to the user, at most 256 bytes of UTF-8.</param>
     /// <param name="topic">The topic to ban the key from, or null for all topics.</param>
     /// <returns>The number of ended presences, and the nodes that did not answer. Those apply the ban when they learn of it.</returns>
     /// <exception cref="LimitExceededException">
-    /// <paramref name="time"/> is not positive, <paramref name="key"/> is longer than 249 bytes, <paramref name="reason"/> is too long,
+    /// <paramref name="time"/> is out of range, <paramref name="key"/> is longer than 249 bytes, <paramref name="reason"/> is too long,
     /// the bans in force exceed <c>presence.limits.bans-size</c>, or too many calls are waiting for other nodes.
     /// </exception>
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
@@ -81,6 +86,14 @@ public sealed partial class Tracker
         if (time <= TimeSpan.Zero || time > DateTimeOffset.MaxValue - now)
         {
             throw new LimitExceededException("ban", $"{time:c}", "a positive duration that ends before the year 10000", nameof(time));
+        }
+
+        if (time > UnstoredBanMax && !HasStore && !Settings.AllowBansWithoutStore)
+        {
+            const string Allowed =
+                "at most 1 hour, because this node has no store and a restart would lift the ban. Set PresenceTrackerOptions.Store, or "
+                + "accept that loss with AllowBansWithoutStore = true";
+            throw new LimitExceededException("ban", $"{time:c}", Allowed, "presence.allow-bans-without-store");
         }
 
         // The ban comes first, so that the key cannot join in between. Other nodes may then end its presences before this one asks them to.

@@ -39,7 +39,7 @@ spec:
       # 5 s for preStop, and 35 s for the node to move its clients and leases to other pods and exit. See docs/reference/shutdown.md.
       terminationGracePeriodSeconds: 40
       automountServiceAccountToken: false
-      volumes: [{ name: tmp, emptyDir: {} }]
+      volumes: [{ name: tmp, emptyDir: {} }, { name: state, emptyDir: {} }]
       containers:
         - name: presence
           # Add your registry name. Use a new tag for each release, or an upgrade keeps running the old image.
@@ -50,8 +50,8 @@ spec:
           resources:
             requests: { cpu: 500m, memory: 512Mi }
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
-          # The .NET runtime creates its diagnostics socket here.
-          volumeMounts: [{ name: tmp, mountPath: /tmp }]
+          # The .NET runtime creates its diagnostics socket in /tmp. The default store is in /var/lib/presence.
+          volumeMounts: [{ name: tmp, mountPath: /tmp }, { name: state, mountPath: /var/lib/presence }]
           env:
             - { name: PRESENCE_NODE_PUBLIC_HOST, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             # If a new pod cannot find or reach the others, the rollout stalls instead of replacing them.
@@ -59,6 +59,8 @@ spec:
             - { name: PRESENCE_HUB_DRAIN_TIMEOUT, value: 20s }
             - { name: PRESENCE_API_KEY, valueFrom: { secretKeyRef: { name: presence, key: api-key } } }
             - { name: PRESENCE_TOKEN, valueFrom: { secretKeyRef: { name: presence, key: token } } }
+            # A pod's own store is deleted with the pod. To keep bans even if all pods are, add a store key with a PostgreSQL URL.
+            - { name: PRESENCE_STORE, valueFrom: { secretKeyRef: { name: presence, key: store, optional: true } } }
             # The Secret has these keys only during a rotation. See docs/operations/secret-rotation.md.
             - { name: PRESENCE_PREVIOUS_API_KEY, valueFrom: { secretKeyRef: { name: presence, key: previous-api-key, optional: true } } }
             - { name: PRESENCE_PREVIOUS_TOKEN, valueFrom: { secretKeyRef: { name: presence, key: previous-token, optional: true } } }

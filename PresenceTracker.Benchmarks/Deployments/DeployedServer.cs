@@ -5,12 +5,15 @@ internal sealed class DeployedServer : IDisposable
 {
     private readonly Process _process;
     private TimeSpan _cpuTime;
+    private readonly DirectoryInfo _stateFolder = Directory.CreateTempSubdirectory("presence-state-");
 
     public DeployedServer(string[] command, IEnumerable<DeployedServer> seeds)
     {
         var addresses = string.Join(',', seeds.Select(seed => $"127.0.0.1:{seed.NodePort}"));
         string[] seedArguments = addresses.Length == 0 ? [] : ["--seeds", addresses];
         var start = DotnetCommand.Of([.. command, "--urls", Url, "--node-port", $"{NodePort}", .. seedArguments], core: null);
+
+        start.Environment["STATE_DIRECTORY"] = _stateFolder.FullName;
 
         // A server must warm up as in production, also when a test runs the benchmark.
         foreach (var variable in LoadProcess.RuntimeSettings.Keys.Append("DOTNET_TC_CallCountThreshold"))
@@ -73,5 +76,6 @@ internal sealed class DeployedServer : IDisposable
         Kill();
         _process.WaitForExit();
         _process.Dispose();
+        _stateFolder.Delete(recursive: true);
     }
 }

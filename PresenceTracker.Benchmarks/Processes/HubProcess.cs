@@ -91,8 +91,9 @@ internal sealed class HubProcess : IAsyncDisposable
 
     public static async Task<HubProcess> StartHostAsync(string[] arguments, int? core)
     {
+        string[] store = arguments.Contains("--store") ? [] : ["--store", "none"];
         var start = DotnetCommand.Of(
-            [await PublishedPrograms.HostAsync(), "--urls", "http://127.0.0.1:0", "--node-port", "0", .. arguments],
+            [await PublishedPrograms.HostAsync(), "--urls", "http://127.0.0.1:0", "--node-port", "0", .. store, .. arguments],
             core
         );
 

@@ -34,7 +34,7 @@ public sealed class WineTests(Wine wine, ITestOutputHelper output) : IClassFixtu
     }
 
     [Fact]
-    public async Task A_store_is_not_created_in_the_Windows_folder_but_is_still_found_there()
+    public async Task A_store_is_not_created_in_the_Windows_folder_and_one_that_is_there_stops_the_start()
     {
         await using (var first = await StartAsync())
         {
@@ -42,15 +42,14 @@ public sealed class WineTests(Wine wine, ITestOutputHelper output) : IClassFixtu
             await InterruptAsync(first);
         }
 
-        // This is where release 0.6 would have created it.
         Assert.Empty(Directory.GetFiles(wine.PathOf(System32), "moved.db*"));
         foreach (var file in new DirectoryInfo(wine.PathOf("PresenceTracker")).GetFiles("moved.db*"))
             file.MoveTo(wine.PathOf($"{System32}/{file.Name}"));
 
-        await using var second = await StartAsync();
-        Assert.Equal(1, (int)(await _http.GetFromJsonAsync<JsonObject>("api/bans?key=eve"))!["count"]!);
+        await using var second = wine.StartHost(System32, [.. Addresses, "--store", "moved.db"]);
+        Assert.Equal(1, await second.ExitedAsync());
+        Assert.Contains("is in the Windows folder", second.Log, StringComparison.Ordinal);
         Assert.False(File.Exists(wine.PathOf("PresenceTracker/moved.db")));
-        await InterruptAsync(second);
 
         Task<ConsoleProcess> StartAsync() =>
             wine.StartHost(System32, [.. Addresses, "--store", "moved.db"]).StartedAsync(host => host.PrintsAsync(" serves "));

@@ -31,6 +31,8 @@ internal sealed partial class StartNotice(
             LogHttpKeysAllowed();
         foreach (var ignored in settings.Telemetry.IgnoredVariables)
             LogIgnoredTelemetryVariable(ignored.Name, ignored.Expected);
+        if (settings.DefaultStorePath is { } store)
+            LogDefaultStore(store, HostOption.Store.Argument);
         if (hub.Value.SortBy is { } field)
             ReportSortOrder(field);
 
@@ -59,6 +61,9 @@ internal sealed partial class StartNotice(
         var others = tracker.Nodes.Where(node => !node.IsSelf).Select(node => node.Node.Address).ToList();
         return others.Count == 0 ? "alone" : "with " + string.Join(", ", others);
     }
+
+    [LoggerMessage(4330, LogLevel.Information, "Bans and last-seen times are stored in {File} (option: {Option})")]
+    private partial void LogDefaultStore(string file, string option);
 
     [LoggerMessage(4309, LogLevel.Information, "{Program} {Version} serves {Urls}; it is node {Node} of cluster {Cluster}, {Peers}")]
     private partial void LogStarted(string program, string version, string urls, string node, string cluster, string peers);

@@ -34,7 +34,7 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
     public static readonly HostOption NodePublicPort = new(NodeSection.PublicPort, "PORT", "as `--node-port`");
     public static readonly HostOption Redis = new("redis", "URL");
     public static readonly HostOption Config = new("config", "FILE");
-    public static readonly HostOption Store = new("store", "FILE/URL");
+    public static readonly HostOption Store = new("store", "FILE/URL", "a file in the state folder");
     public static readonly HostOption ApiKey = new("api-key", "KEY");
     public static readonly HostOption PreviousApiKey = new("previous-api-key", "KEY");
     public static readonly HostOption JwtSecret = new("jwt-secret", "SECRET");
@@ -74,7 +74,7 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
             + "Set a connection string that has a password in the environment",
         [Config] = "Settings file in HOCON, or in the format of `appsettings.json`. Use `config/large-cluster.conf` for more than 50 nodes",
         [Store] =
-            "SQLite file or PostgreSQL database that keeps bans and last-seen times across restarts. "
+            "SQLite file or PostgreSQL database that keeps bans and last-seen times across restarts, or `none`. "
             + "Set a connection string that has a password in the environment",
         [ApiKey] =
             "API key required for HTTP requests and client connections that have no user token (`--jwt-secret`). "

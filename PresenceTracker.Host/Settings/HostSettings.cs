@@ -1,3 +1,4 @@
+using Microsoft.Data.Sqlite;
 using PresenceTracker.Configuration;
 using PresenceTracker.Configuration.Hocon;
 using PresenceTracker.Host.Monitoring;
@@ -15,6 +16,12 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
     private static readonly string[] PathOptions = ["discovery.file", "tls.certificate", "tls.key", "tls.authority"];
 
     public required string Urls { get; init; }
+
+    /// <summary>The first URL that Kestrel listens on. Its own endpoints replace <see cref="Urls"/>.</summary>
+    public required string FirstServedUrl { get; init; }
+
+    /// <summary>The file that <see cref="DefaultStore"/> has chosen; null if <c>--store</c> is set.</summary>
+    public string? DefaultStorePath { get; private set; }
 
     /// <summary>The node's address, HOCON file, transport and store. The file is read only once, because it can be a pipe.</summary>
     public required PresenceTrackerOptions Node { get; init; }
@@ -82,6 +89,7 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
                 PlainText.Unquoted(item) is var pattern && TopicPattern.IsValid(pattern) ? pattern : null
             ),
             Urls = string.Join(';', urls),
+            FirstServedUrl = served.ElementAtOrDefault(urls.Length) ?? served.ElementAtOrDefault(0) ?? HostOption.DefaultUrls,
             AllowedHosts = hosts ?? LoopbackHosts.AllowedHosts(served),
             Node = ReadNode(reader, errors),
             ApiKey = reader.Text(HostOption.ApiKey.Name),
@@ -133,6 +141,17 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
         return settings;
     }
 
+    /// <summary>Gives a server without <c>--store</c> its file. Call it only with valid settings.</summary>
+    /// <inheritdoc cref="DefaultStore.Prepare"/>
+    public void AddDefaultStore()
+    {
+        if (reader.Text(HostOption.Store.Name) is not null || DesignTime.IsActive)
+            return;
+
+        DefaultStorePath = DefaultStore.Prepare(this);
+        Node.Store = new SqliteTrackerStore(new SqliteConnectionStringBuilder { DataSource = DefaultStorePath }.ConnectionString);
+    }
+
     public bool AllowsOrigin(string origin) => AllowedOrigins.Contains(origin, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Copies these settings to the library's options. Options passed to the program override its configuration file.</summary>
@@ -147,6 +166,8 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
         options.HoconDocument = Node.HoconDocument;
         options.Transport = Node.Transport;
         options.Store = Node.Store;
+        if (StoreOption.IsNone(reader.Text(HostOption.Store.Name)))
+            options.AllowBansWithoutStore = true;
 
         // Servers that accept different credentials serve different applications.
         options.ApplicationKey = string.Join('\0', [ApiKey, reader.Text(HostOption.JwtIssuer.Name), .. Tokens?.Secrets ?? []]);

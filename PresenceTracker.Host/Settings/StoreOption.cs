@@ -6,13 +6,20 @@ namespace PresenceTracker.Host.Settings;
 /// <summary>Chooses the provider for the value of <c>--store</c>. No error repeats the value, which can contain a password.</summary>
 internal static partial class StoreOption
 {
-    private const string Expected =
-        "a URL that starts with postgres://, or a file such as presence.db. For a file with another kind of name, write sqlite:NAME";
+    /// <summary>The value that keeps bans and last-seen times only in memory.</summary>
+    public const string None = "none";
 
-    /// <returns>Null if the option is not set or is invalid.</returns>
+    private const string Expected =
+        "a URL that starts with postgres://, or a file such as presence.db. For a file with another kind of name, write sqlite:NAME. "
+        + $"For no store, write {None}";
+
+    public static bool IsNone(string? value) =>
+        value is not null && StoreSetting.Unwrap(PlainText.Unquoted(value)).Equals(None, StringComparison.OrdinalIgnoreCase);
+
+    /// <returns>Null if the option is not set, is <see cref="None"/> or is invalid.</returns>
     public static ITrackerStore? Read(string? value, List<string> errors)
     {
-        if (value is null)
+        if (value is null || IsNone(value))
             return null;
 
         var text = StoreSetting.Unwrap(PlainText.Unquoted(value));
@@ -47,6 +54,6 @@ internal static partial class StoreOption
     private static partial Regex Sqlite();
 
     // These must not become the name of a new file: another scheme, host:port, or the name of a provider.
-    [GeneratedRegex(@"^[\w+.@-]{2,}:|^(postgres(ql)?|sqlite|none|off|false|on|true)$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"^[\w+.@-]{2,}:|^(postgres(ql)?|sqlite|off|false|on|true)$", RegexOptions.IgnoreCase)]
     private static partial Regex OtherDatabase();
 }

@@ -305,6 +305,7 @@ public sealed class StoredNodeTests : IAsyncLifetime
         {
             NodePort = 0,
             Store = store,
+            AllowBansWithoutStore = true,
             Hocon = Quiet,
         };
         if (seed is not null)

@@ -27,6 +27,8 @@ internal sealed class HostFolder : IDisposable
             }
         }
 
+        // The native SQLite library.
+        Directory.CreateSymbolicLink(PathOf("runtimes"), Path.Combine(Path.GetDirectoryName(Original)!, "runtimes"));
         _folder.CreateSubdirectory("wwwroot");
         File.WriteAllText(PathOf(file), settings);
     }
@@ -35,9 +37,6 @@ internal sealed class HostFolder : IDisposable
     public static HostFolder OfRelease(string version)
     {
         var folder = new HostFolder("{}");
-
-        // The native SQLite library.
-        Directory.CreateSymbolicLink(folder.PathOf("runtimes"), Path.Combine(Path.GetDirectoryName(Original)!, "runtimes"));
         using var unpacked = Releases.OpenHost(version);
         using var archive = new TarReader(unpacked);
         while (archive.GetNextEntry() is { } entry)

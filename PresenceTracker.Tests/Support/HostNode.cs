@@ -25,7 +25,8 @@ internal sealed class HostNode : WebServer
     public static async Task<HostNode> LaunchAsync(Action<IServiceCollection>? replaceServices, string[] arguments)
     {
         var isStarting = new AsyncLocal<bool>();
-        var app = HostApplication.Build(["--urls", "http://127.0.0.1:0", "--node-port", "0", .. arguments], services =>
+        string[] store = arguments.Any(argument => argument.Split('=')[0] == "--store") ? [] : ["--store", "none"];
+        var app = HostApplication.Build(["--urls", "http://127.0.0.1:0", "--node-port", "0", .. store, .. arguments], services =>
         {
             IgnoreOtherNodes(services, isStarting);
             services.Configure<PresenceTrackerOptions>(options => options.ForwardingTimeout = Expect.WaitTimeout);

@@ -101,6 +101,7 @@ internal abstract class WebServer : IAsyncDisposable
         builder.Services.AddPresenceTracker(options =>
         {
             options.NodePort = 0;
+            options.AllowBansWithoutStore = true;
             options.Hocon = url is null ? hocon + InMemoryTransport.Hocon : hocon;
             options.ForwardingTimeout = Expect.WaitTimeout;
             if (first is not null)

@@ -47,6 +47,7 @@ public sealed partial class PresenceSettings
         RemovedAfter = reader.Duration("removed-after", FromSeconds(1), FromDays(30));
         LeaveGrace = reader.Duration("leave-grace", TimeSpan.Zero, WireLimits.LeaveGraceMax);
         LastSeenRetention = reader.DurationOrAuto("last-seen-retention", FromDays(1), FromDays(36_500));
+        AllowBansWithoutStore = reader.Flag("allow-bans-without-store");
         SubscriberQueue = reader.Integer("subscriber-queue", 1, 1_000_000);
         LeaseHandover = reader.Flag("lease-handover");
         LeaseHandoverTimeout = reader.Duration("lease-handover-timeout", FromSeconds(1), FromMinutes(10));
@@ -185,6 +186,9 @@ public sealed partial class PresenceSettings
     /// How long a last-seen time is kept. 1 to 36,500 days. Default: null, which means 365 days with a store and no time limit without one.
     /// </summary>
     public TimeSpan? LastSeenRetention { get; }
+
+    /// <inheritdoc cref="PresenceTrackerOptions.AllowBansWithoutStore"/>
+    public bool AllowBansWithoutStore { get; }
 
     /// <summary>
     /// The maximum number of events queued for one subscriber, unless they are in fewer than 1,024 diffs (batches of changes). A subscriber

@@ -14,6 +14,7 @@ public sealed class PresenceTrackerOptions
 {
     private const string WaitForPeersKey = "wait-for-peers";
     private const string WithoutTokenKey = "allow-nodes-without-token";
+    private const string WithoutStoreKey = "allow-bans-without-store";
     private const string Multicast = "discovery.multicast";
     private const string LeaseHandoverKey = "lease-handover";
 
@@ -162,9 +163,19 @@ public sealed class PresenceTrackerOptions
 
     /// <summary>
     /// Where bans and last-seen times are kept across restarts, such as a <c>SqliteTrackerStore</c> or a <c>PostgreSqlTrackerStore</c>.
-    /// Default: null, which keeps them only in memory.
+    /// Default: null, which keeps them only in memory, and limits a ban to one hour.
     /// </summary>
     public ITrackerStore? Store { get; set; }
+
+    /// <summary>
+    /// Whether a node without a <see cref="Store"/> accepts bans of more than an hour, which are lost if every node stops. Default: false.
+    /// An in-memory node accepts any ban.
+    /// </summary>
+    public bool AllowBansWithoutStore
+    {
+        get;
+        set => field = Assign(WithoutStoreKey, value);
+    }
 
     /// <summary>The logger factory for the node. Default: the host's logging, or the console if there is no host.</summary>
     public ILoggerFactory? LoggerFactory { get; set; }
@@ -349,6 +360,8 @@ public sealed class PresenceTrackerOptions
             yield return SettingValue.Of(LeaseHandoverKey, nameof(LeaseHandover), LeaseHandover ? "on" : "off");
         if (LeaseHandoverTimeout is { } timeout)
             yield return SettingValue.Of("lease-handover-timeout", nameof(LeaseHandoverTimeout), $"{timeout:c}");
+        if (AllowBansWithoutStore || InMemory)
+            yield return SettingValue.Of(WithoutStoreKey, nameof(AllowBansWithoutStore), "on");
         if (LeaveGrace is { } grace)
             yield return SettingValue.Of("leave-grace", nameof(LeaveGrace), $"{grace:c}");
     }

@@ -16,11 +16,8 @@ internal static class RelativePaths
 
     public static string Resolve(string path, string workingDirectory, string windowsFolder, string applicationFolder)
     {
-        var fullPath = Path.GetFullPath(path, workingDirectory);
         var separator = Path.DirectorySeparatorChar;
         var isInWindowsFolder = (workingDirectory + separator).StartsWith(windowsFolder + separator, StringComparison.OrdinalIgnoreCase);
-
-        // An existing file wins, because releases before 0.7 created their store there.
-        return isInWindowsFolder && !File.Exists(fullPath) ? Path.GetFullPath(path, applicationFolder) : fullPath;
+        return Path.GetFullPath(path, isInWindowsFolder ? applicationFolder : workingDirectory);
     }
 }

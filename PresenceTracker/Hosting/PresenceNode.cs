@@ -77,7 +77,8 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
     /// <exception cref="PresenceConfigurationException">One or more options are invalid. The exception lists all of them.</exception>
     public static PresenceNode StartInMemory(PresenceTrackerOptions? options = null)
     {
-        options ??= new PresenceTrackerOptions();
+        options = options?.Copy() ?? new PresenceTrackerOptions();
+        options.AllowBansWithoutStore = true;
         var configuration = options.Read(opensPort: false);
         var local = new ConfigBuilder().Set(ClusterMembership.Provider, "local").Build().WithFallback(configuration.Config);
         return Start(options, configuration with { Config = local }, options.LoggerFactory);

@@ -20,7 +20,7 @@ internal sealed record Scenario(
             HttpPort: 5000,
             NodePort: 4053,
             "/health/ready",
-            ["--config", "config/demo.conf"],
+            ["--config", "config/demo.conf", "--store", "none"],
             ForThreeNodes
         );
 

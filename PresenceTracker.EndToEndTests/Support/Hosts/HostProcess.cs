@@ -252,7 +252,7 @@ internal sealed record HostProcessOptions(int HttpPort, int NodePort, string[] S
     /// <summary>Whether no node port is configured, in place of <see cref="NodePort"/>.</summary>
     public bool UsesDefaultNodePort { get; init; }
 
-    /// <summary>Whether the Host chooses its store itself. Otherwise it has none, unless the test configures one.</summary>
+    /// <summary>Whether the Host chooses its store itself, as a copy of it always does. Otherwise it has none by default.</summary>
     public bool UsesDefaultStore { get; init; }
 
     /// <summary>The hard limit of the managed heap; null for none.</summary>
@@ -284,6 +284,7 @@ internal sealed record HostProcessOptions(int HttpPort, int NodePort, string[] S
         string[] nodePort = UsesDefaultNodePort ? [] : ["--node-port", $"{NodePort}"];
         string[] advertised = PublicPort is { } port ? ["--node-public-port", $"{port}"] : [];
         string[] token = Namespace is null || Sets("token") ? [] : ["--token", "the token of the test cluster"];
+        string[] store = UsesDefaultStore || Sets("store") || Program != CurrentProgram ? [] : ["--store", "none"];
         string[] namespacePrefix = Namespace is null ? [] : ["netns", "exec", Namespace, "dotnet", Program, "--node-host", listen];
         return
         [
@@ -294,6 +295,7 @@ internal sealed record HostProcessOptions(int HttpPort, int NodePort, string[] S
             .. advertised,
             .. seeds,
             .. token,
+            .. store,
             .. Arguments,
         ];
     }

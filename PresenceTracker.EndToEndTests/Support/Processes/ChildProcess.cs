@@ -41,6 +41,7 @@ internal class ChildProcess : IAsyncDisposable
             RedirectStandardError = true,
         };
         start.Environment["DOTNET_TieredPGO"] = "0";
+        start.Environment["STATE_DIRECTORY"] = TestProcess.NewStateFolder();
         if (heapBytesMax is { } limit)
             start.Environment["DOTNET_GCHeapHardLimit"] = $"0x{limit:x}";
         // Variables such as PRESENCE_LAW_CASES configure the tests. A Host would warn about them as unknown options.

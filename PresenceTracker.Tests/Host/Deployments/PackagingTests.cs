@@ -91,6 +91,16 @@ public sealed partial class PackagingTests
     }
 
     [Fact]
+    public void The_default_store_is_on_a_volume_so_that_the_root_can_be_read_only()
+    {
+        var folder = Regex.Match(Image, "^ENV STATE_DIRECTORY=(\\S+)$", RegexOptions.Multiline).Groups[1].Value;
+
+        Assert.Matches($@"(?s)RUN install -d -o \$APP_UID [^\n]* {folder}\nVOLUME {folder}\nUSER", Image.ReplaceLineEndings("\n"));
+        Assert.Contains($"mountPath: {folder} }}", Repository.Read("packaging", "kubernetes.yaml"), StringComparison.Ordinal);
+        Assert.Matches(@"(?m)^StateDirectory=\w+", Service);
+    }
+
+    [Fact]
     public void The_image_starts_the_program()
     {
         var entry = JsonSerializer.Deserialize<string[]>(Regex.Match(Image, "^ENTRYPOINT (.+)$", RegexOptions.Multiline).Groups[1].Value)!;

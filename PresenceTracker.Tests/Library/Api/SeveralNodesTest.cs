@@ -22,6 +22,7 @@ public abstract class SeveralNodesTest(int count, string hocon = "akka.loglevel 
             var options = new PresenceTrackerOptions
             {
                 NodePort = 0,
+                AllowBansWithoutStore = true,
                 Hocon = usesSockets ? hocon : hocon + InMemoryTransport.Hocon,
                 ForwardingTimeout = Expect.WaitTimeout,
                 TimeProvider = Clock,

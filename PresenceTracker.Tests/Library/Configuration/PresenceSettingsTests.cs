@@ -41,6 +41,7 @@ public sealed class PresenceSettingsTests
             { nameof(PresenceSettings.DiscoveryFile), "", "discovery.file = \"/etc/presence/nodes\"", "/etc/presence/nodes" },
             { nameof(PresenceSettings.WaitForPeers), "True", "wait-for-peers = off", "False" },
             { nameof(PresenceSettings.AllowNodesWithoutToken), "False", "allow-nodes-without-token = on", "True" },
+            { nameof(PresenceSettings.AllowBansWithoutStore), "False", "allow-bans-without-store = on", "True" },
             { nameof(PresenceSettings.DiscoveryMulticast), "False", "discovery.multicast = on", "True" },
             {
                 nameof(PresenceSettings.DiscoveryMulticastGroup),

@@ -9,9 +9,9 @@ public sealed class WindowsHostingTests
     [Theory]
     [InlineData("Windows/System32", false, "App")]
     [InlineData("WINDOWS", false, "App")]
-    [InlineData("Windows/System32", true, "Windows/System32")]
+    [InlineData("Windows/System32", true, "App")]
     [InlineData("WindowsApps", false, "WindowsApps")]
-    public void A_relative_path_means_the_Windows_folder_only_if_the_file_is_there(string workingDirectory, bool exists, string expected)
+    public void A_relative_path_never_means_the_Windows_folder(string workingDirectory, bool exists, string expected)
     {
         using var drive = new TestFolder();
         Directory.CreateDirectory(PathOf(workingDirectory));
@@ -24,6 +24,17 @@ public sealed class WindowsHostingTests
         string PathOf(string path) => Path.GetFullPath(path, drive.FullName);
 
         string Resolve(string path) => RelativePaths.Resolve(path, PathOf(workingDirectory), PathOf("Windows"), PathOf("App"));
+    }
+
+    [Fact]
+    public void A_store_in_the_Windows_folder_is_not_replaced_by_an_empty_one()
+    {
+        using var drive = new TestFolder();
+        var (old, resolved) = (drive.Write("in-windows.db", ""), Path.Combine(drive.FullName, "in-app.db"));
+
+        var error = Assert.Throws<ArgumentException>(() => Sqlite.SqliteConnectionString.CheckNoOtherFile(resolved, old));
+
+        Assert.All([old, resolved], path => Assert.Contains(path, error.Message, StringComparison.Ordinal));
     }
 
     [Theory]
