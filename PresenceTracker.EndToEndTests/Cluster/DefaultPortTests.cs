@@ -60,7 +60,11 @@ public sealed class DefaultPortTests : WebServerTest
     }
 
     private static HostProcessOptions OptionsFor(string? program, string[] arguments) =>
-        new(["--node-host", OwnLoopback, .. arguments]) { UsesDefaultNodePort = true, Program = program ?? HostProcessOptions.CurrentProgram };
+        new(["--node-host", OwnLoopback, .. arguments])
+        {
+            UsesDefaultNodePort = true,
+            Program = program ?? HostProcessOptions.CurrentProgram,
+        };
 
     private async Task<HostProcess> StartAsync(string? program = null, params string[] arguments) =>
         DisposeAfterTest(await HostProcess.StartAsync(OptionsFor(program, arguments)));

@@ -51,8 +51,8 @@ internal static partial class HostArguments
 
             var next = i + 1 < arguments.Count && !arguments[i + 1].StartsWith(Prefix, StringComparison.Ordinal) ? arguments[i + 1] : null;
 
-            // Without a value, a switch means on, whatever its default.
-            var needsValue = option.Value is not null && (option.Value != "on/off" || next is not null);
+            // A switch that is on by default needs a value only to be turned off.
+            var needsValue = option.Value is not null && (option.Default != "on" || next is not null);
             if (value is null && (needsValue || (next is not null && PlainText.Flag(next) is not null)))
             {
                 if (next is null)

@@ -163,8 +163,7 @@ public sealed class WaitForPeersTests : VirtualNodesTest
         return node;
     }
 
-    private Tracker StartWithSeeds(params string[] seeds) =>
-        StartNode(options => Array.ForEach(seeds, options.Seeds.Add)).Tracker;
+    private Tracker StartWithSeeds(params string[] seeds) => StartNode(options => Array.ForEach(seeds, options.Seeds.Add)).Tracker;
 
     private Tracker[] StartSeveral(int count) => [.. Enumerable.Range(0, count).Select(_ => StartDiscovering())];
 

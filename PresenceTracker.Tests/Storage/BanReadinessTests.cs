@@ -143,7 +143,13 @@ public sealed partial class BanReadinessTests : WebServerTest, IDisposable
         var members = new Members();
         Array.ForEach([Mallory, "ann"], members.Add);
         var joiner = DisposeAfterTest(
-            await HubApp.StartAsync("presence.wait-for-peers = off", first: seed, authorizer: members, map: HubApp.SignInByQuery, waitsUntilReady: false)
+            await HubApp.StartAsync(
+                "presence.wait-for-peers = off",
+                first: seed,
+                authorizer: members,
+                map: HubApp.SignInByQuery,
+                waitsUntilReady: false
+            )
         );
         var (mallory, toMallory) = await ListenAsync(joiner, Mallory);
         var (ann, toAnn) = await ListenAsync(joiner, "ann");

@@ -4,8 +4,7 @@ namespace PresenceTracker.Reading;
 internal sealed class PeerWait(bool isEnabled)
 {
     private const int NamesMax = 5;
-    private const string WayOut =
-        "To start a new cluster instead, restart this node with WaitForPeers = false (--wait-for-peers off).";
+    private const string WayOut = "To start a new cluster instead, restart this node with WaitForPeers = false (--wait-for-peers off).";
 
     private volatile bool _isWaiting = isEnabled;
     private volatile string? _lookups;

@@ -67,7 +67,8 @@ internal static class Contradictions
     public static string? FirstRemoteAddress(IEnumerable<string> addresses) => addresses.FirstOrDefault(IsRemote);
 
     public static bool IsLoopback(string host) =>
-        host.Equals("localhost", StringComparison.OrdinalIgnoreCase) || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
+        host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
+        || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
     private static bool IsRemote(string seed) =>
         IPEndPoint.TryParse(seed, out var endPoint) && !IPAddress.IsLoopback(endPoint.Address) && !IsLocal(endPoint.Address);

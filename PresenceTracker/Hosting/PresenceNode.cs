@@ -165,7 +165,10 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
             Environment.SetEnvironmentVariable(HeapArenasVariable, "1");
 
         var logger = ConfigurationFactory.ParseString(loggers is null ? ConsoleLogger.Config : HostLogger.Config);
-        var nodeSetup = new SystemSetup(configuration.Settings, options.ForwardingTimeout, loggers) { DefaultPort = configuration.DefaultPort };
+        var nodeSetup = new SystemSetup(configuration.Settings, options.ForwardingTimeout, loggers)
+        {
+            DefaultPort = configuration.DefaultPort,
+        };
         Setup?[] setups =
         [
             nodeSetup,

@@ -323,7 +323,14 @@ public sealed class BadInputTests(SingleNode node)
     {
         // A documentation address: no machine has it.
         var rejected = Assert.Throws<NodeStartException>(() =>
-            PresenceNode.Start(new PresenceTrackerOptions { NodeHost = "192.0.2.1", NodePort = 0, AllowNodesWithoutToken = true })
+            PresenceNode.Start(
+                new PresenceTrackerOptions
+                {
+                    NodeHost = "192.0.2.1",
+                    NodePort = 0,
+                    AllowNodesWithoutToken = true,
+                }
+            )
         );
 
         Assert.StartsWith("Failed to listen on 192.0.2.1:0 (options: NodeHost, NodePort): ", rejected.Message, StringComparison.Ordinal);

@@ -11,7 +11,12 @@ public sealed class ContradictionTests
     [InlineData("127.0.0.1", "a.example:4053", false)]
     public void A_node_that_advertises_a_loopback_address_rejects_a_remote_seed(string host, string seed, bool isRejected)
     {
-        var faults = new PresenceTrackerOptions { NodeHost = host, AllowNodesWithoutToken = true, Seeds = { "127.0.0.1:4055", seed } }
+        var faults = new PresenceTrackerOptions
+        {
+            NodeHost = host,
+            AllowNodesWithoutToken = true,
+            Seeds = { "127.0.0.1:4055", seed },
+        }
             .Faults()
             .Select(fault => $"{fault}");
 
@@ -47,7 +52,12 @@ public sealed class ContradictionTests
             }.Faults()
         );
         Assert.Single(
-            new PresenceTrackerOptions { Hocon = "akka.remote.dot-netty.tcp.hostname = 192.0.2.5", AllowNodesWithoutToken = true, Seeds = { "192.0.2.4:4053" } }.Faults()
+            new PresenceTrackerOptions
+            {
+                Hocon = "akka.remote.dot-netty.tcp.hostname = 192.0.2.5",
+                AllowNodesWithoutToken = true,
+                Seeds = { "192.0.2.4:4053" },
+            }.Faults()
         );
     }
 

@@ -115,7 +115,10 @@ public sealed class MulticastDiscoveryTests : IDisposable
 
     private MulticastDiscovery Join(string cluster, string self, SharedToken? token = null, bool isAdding = false)
     {
-        var discovery = new MulticastDiscovery(_group, Loopback, cluster, token, new(self, CountMax: 9, TimeProvider.System)) { AllowsNodesWithoutToken = isAdding };
+        var discovery = new MulticastDiscovery(_group, Loopback, cluster, token, new(self, CountMax: 9, TimeProvider.System))
+        {
+            AllowsNodesWithoutToken = isAdding,
+        };
         _disposables.Add(discovery);
         return discovery;
     }

@@ -94,13 +94,21 @@ internal static class WireGen
                 .Select(
                     (self, target, versions, cluster, shards, proof) =>
                         (MembershipMessage)
-                            new MembershipMessage.Hello(self, target, versions, cluster, shards, proof) { Clock = ClockOf(self.Refutation), IsProofOptional = !proof.IsDefault && shards % 2 == 0 }
+                            new MembershipMessage.Hello(self, target, versions, cluster, shards, proof)
+                            {
+                                Clock = ClockOf(self.Refutation),
+                                IsProofOptional = !proof.IsDefault && shards % 2 == 0,
+                            }
                 ),
             Gen.Select(Record, Address, Node.Array[0, 20], Number, Proof)
                 .Select(
                     (self, target, members, known, proof) =>
                         (MembershipMessage)
-                            new MembershipMessage.Welcome(self, target, [.. members], known, proof) { Clock = ClockOf(known), IsProofOptional = !proof.IsDefault && known % 2 == 0 }
+                            new MembershipMessage.Welcome(self, target, [.. members], known, proof)
+                            {
+                                Clock = ClockOf(known),
+                                IsProofOptional = !proof.IsDefault && known % 2 == 0,
+                            }
                 ),
             Gen.Select(Text(255), Text(255), Text(255))
                 .Select((setting, expected, received) => (MembershipMessage)new MembershipMessage.Refused(setting, expected, received)),
