@@ -121,6 +121,25 @@ public sealed class ViewQuery
     /// example, "doe j" finds Jane Doe, and "knight" finds DarkKnight42. Keys that match with their whole value come first, and then those
     /// that match with whole words. <see cref="ViewSnapshot.HasMore"/> reports whether further keys can match.
     /// </summary>
+    /// <remarks>
+    /// <para>Spaces and punctuation separate words, and an emoji is a word. The first 256 characters of a value are searched, with at most
+    /// 32 parts and joined forms of up to 32 characters each. A search for one word, without a group or a prefix, always finds its first
+    /// 100 matches. Other searches can stop earlier in a large topic, and then set <see cref="ViewSnapshot.HasMore"/>.</para>
+    /// <para>The form of apostrophes, quotes, dashes and spaces is ignored. So are character width, styled letters, the script of digits,
+    /// and the difference between hiragana and katakana. Letters that the culture treats as equal always match.</para>
+    /// <list type="bullet">
+    /// <item>Latin: ı, ə and þ match i, e and th, unless the culture has such letters, like <c>tr</c>, <c>az</c> or <c>is</c>.</item>
+    /// <item>Arabic script: vowel marks, the tatweel and a hamza on a letter are ignored. Teh marbuta matches heh, alef maksura matches
+    /// yeh, and the Persian, Urdu and Kurdish forms of yeh, kaf and heh match the Arabic ones. With the cultures ar, ckb, fa, ks, ps, sd,
+    /// ug and ur, prefixes and the sort order follow only that language's rules, whereas a search still accepts these spellings.</item>
+    /// <item>Hebrew: points are ignored, and final letters match the regular ones.</item>
+    /// <item>Indic scripts: the nukta and nasal signs are ignored. Long i and u match the short ones in Devanagari, Bengali, Gujarati and
+    /// Telugu, and other common Hindi spellings match too.</item>
+    /// <item>Korean: a name matches after every keystroke on the two-set keyboard. Trailing Cheonjiin dots are ignored.</item>
+    /// <item>Japanese: up to three lowercase Latin consonants after the last kana or kanji are ignored.</item>
+    /// <item>Thai and Lao: with ICU, a leading vowel matches only together with the next consonant.</item>
+    /// </list>
+    /// </remarks>
     /// <param name="search">At most 256 characters. Null, or a text without words, selects all keys.</param>
     /// <exception cref="LimitExceededException">The text is too long.</exception>
     /// <exception cref="InvalidOperationException">The query is not a page.</exception>
