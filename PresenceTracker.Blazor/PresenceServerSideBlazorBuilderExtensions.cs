@@ -9,9 +9,9 @@ using PresenceTracker.Blazor.Client;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Cookies;
-using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs.Admission;
 using PresenceTracker.SignalR.Sessions;
+using PresenceTracker.SignalR.Startup;
 
 namespace Microsoft.Extensions.DependencyInjection;
 

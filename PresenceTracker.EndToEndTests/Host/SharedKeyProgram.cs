@@ -1,5 +1,5 @@
 using PresenceTracker.SignalR.Hubs;
-using PresenceTracker.Views;
+using PresenceTracker.Views.Search;
 
 namespace PresenceTracker.EndToEndTests.Host;
 

@@ -1,11 +1,10 @@
 using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
 using PresenceTracker.Configuration;
-using PresenceTracker.Host.Http;
 using PresenceTracker.Host.Settings;
 using PresenceTracker.SignalR.Cookies;
 
-namespace PresenceTracker.Host;
+namespace PresenceTracker.Host.Http;
 
 /// <summary>
 /// Rejects writes and connections from origins that are not allowed. CORS is not enough, because browsers send a plain-text <c>POST</c> and

@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using PresenceTracker.Diagnostics;
 
-namespace PresenceTracker.Host;
+namespace PresenceTracker.Host.Http;
 
 /// <summary>
 /// Reloads the HTTPS certificate when its file changes. For the addresses in <c>--urls</c>, Kestrel reads it only at startup, so a

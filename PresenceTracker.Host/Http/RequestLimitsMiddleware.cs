@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using PresenceTracker.Host.Tokens;
-using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Http.Bulk;
 
 namespace PresenceTracker.Host.Http;
 

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.SignalR;
 using PresenceTracker.SignalR.Hubs.Calls;
 
-namespace PresenceTracker.Host;
+namespace PresenceTracker.Host.Monitoring;
 
 /// <summary>
 /// Logs unexpected exceptions from hub methods. It replaces SignalR's own log, which records every rejected call as an error with a stack

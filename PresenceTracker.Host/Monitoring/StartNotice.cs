@@ -6,9 +6,9 @@ using Microsoft.Extensions.Options;
 using PresenceTracker.Errors;
 using PresenceTracker.Host.Settings;
 using PresenceTracker.SignalR.Hubs;
-using PresenceTracker.Views;
+using PresenceTracker.Views.Search;
 
-namespace PresenceTracker.Host;
+namespace PresenceTracker.Host.Monitoring;
 
 /// <summary>Logs warnings about the configuration, and one summary line when the node has joined its cluster.</summary>
 internal sealed partial class StartNotice(

@@ -1,5 +1,6 @@
 using PresenceTracker.Configuration;
 using PresenceTracker.Configuration.Hocon;
+using PresenceTracker.Host.Http;
 
 namespace PresenceTracker.Host.Settings;
 

@@ -1,6 +1,7 @@
 using Microsoft.Data.Sqlite;
 using PresenceTracker.Configuration;
 using PresenceTracker.Configuration.Hocon;
+using PresenceTracker.Host.Http;
 using PresenceTracker.Host.Monitoring;
 using PresenceTracker.Host.Tokens;
 using PresenceTracker.SignalR.Configuration;

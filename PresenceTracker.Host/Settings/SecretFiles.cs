@@ -1,10 +1,9 @@
 using Microsoft.Extensions.Options;
 using PresenceTracker.Configuration.Hocon;
-using PresenceTracker.Host.Settings;
 using PresenceTracker.Host.Tokens;
 using PresenceTracker.SignalR.Http;
 
-namespace PresenceTracker.Host;
+namespace PresenceTracker.Host.Settings;
 
 /// <summary>Reloads the secrets that were given in files, so that they can be rotated without a restart.</summary>
 /// <remarks>Polls the contents, because Kubernetes replaces a symbolic link, and file events do not reach every container.</remarks>

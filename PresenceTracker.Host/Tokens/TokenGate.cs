@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Authentication;
 using PresenceTracker.Host.Http;
 using PresenceTracker.Host.Settings;
 using PresenceTracker.SignalR.Errors;
-using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Http.Streams;
 using PresenceTracker.SignalR.Socket;
 
 namespace PresenceTracker.Host.Tokens;

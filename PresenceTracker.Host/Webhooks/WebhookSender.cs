@@ -12,7 +12,7 @@ using PresenceTracker.Handlers;
 using PresenceTracker.Host.Http;
 using PresenceTracker.Subscriptions;
 
-namespace PresenceTracker.Host;
+namespace PresenceTracker.Host.Webhooks;
 
 /// <summary>
 /// Posts events to a receiver, with the signatures and the retry rules of Standard Webhooks (standardwebhooks.com). Thread-safe.

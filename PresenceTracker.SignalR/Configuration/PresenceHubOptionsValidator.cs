@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Views;
+using PresenceTracker.Views.Search;
 
 namespace PresenceTracker.SignalR.Configuration;
 

@@ -3,6 +3,7 @@ using PresenceTracker.SignalR.Enrichment;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Subscriptions;
 using PresenceTracker.Views;
+using PresenceTracker.Views.Search;
 
 namespace PresenceTracker.SignalR.Feeds;
 

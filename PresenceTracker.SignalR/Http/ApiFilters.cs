@@ -1,3 +1,5 @@
+using PresenceTracker.SignalR.Http.Routing;
+
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>The endpoint filters of the HTTP API and the admin page.</summary>

@@ -3,6 +3,8 @@ using Microsoft.Extensions.Options;
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Http.Endpoints;
+using PresenceTracker.SignalR.Http.Streams;
 
 namespace PresenceTracker.SignalR.Http;
 

@@ -3,6 +3,11 @@ using Microsoft.AspNetCore.Routing;
 using PresenceTracker;
 using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Http.Bulk;
+using PresenceTracker.SignalR.Http.Endpoints;
+using PresenceTracker.SignalR.Http.Input;
+using PresenceTracker.SignalR.Http.Routing;
+using PresenceTracker.SignalR.Http.Streams;
 
 namespace Microsoft.AspNetCore.Builder;
 

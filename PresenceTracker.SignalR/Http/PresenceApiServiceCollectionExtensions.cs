@@ -5,6 +5,9 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Http.Routing;
+using PresenceTracker.SignalR.Http.Streams;
+using PresenceTracker.SignalR.Startup;
 
 namespace Microsoft.Extensions.DependencyInjection;
 

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http.HttpResults;
+using PresenceTracker.SignalR.Http.Input;
 
 namespace PresenceTracker.SignalR.Http;
 

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Hubs.Admission;
 using PresenceTracker.SignalR.Hubs.Clients;
+using PresenceTracker.SignalR.Hubs.UserTracking;
 
 namespace PresenceTracker.SignalR.Hubs;
 

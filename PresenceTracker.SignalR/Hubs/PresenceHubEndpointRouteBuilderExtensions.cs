@@ -7,6 +7,7 @@ using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Hubs.Admission;
 using PresenceTracker.SignalR.Hubs.Calls;
+using PresenceTracker.SignalR.Hubs.Tokens;
 using PresenceTracker.SignalR.Socket;
 
 namespace Microsoft.AspNetCore.Builder;

@@ -1,11 +1,11 @@
 using Microsoft.AspNetCore.SignalR;
 using PresenceTracker;
 using PresenceTracker.SignalR.Cookies;
-using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Hubs.Admission;
 using PresenceTracker.SignalR.Hubs.Calls;
 using PresenceTracker.SignalR.Hubs.Clients;
+using PresenceTracker.SignalR.Startup;
 
 namespace Microsoft.Extensions.DependencyInjection;
 

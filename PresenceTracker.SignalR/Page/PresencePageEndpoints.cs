@@ -3,6 +3,9 @@ using Microsoft.Extensions.DependencyInjection;
 using PresenceTracker;
 using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Http.Endpoints;
+using PresenceTracker.SignalR.Http.Input;
+using PresenceTracker.SignalR.Http.Streams;
 using PresenceTracker.SignalR.Page;
 
 namespace Microsoft.AspNetCore.Builder;

@@ -2,6 +2,9 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Http.Endpoints;
+using PresenceTracker.SignalR.Http.Input;
+using PresenceTracker.SignalR.Http.Streams;
 
 namespace PresenceTracker.SignalR.Socket;
 

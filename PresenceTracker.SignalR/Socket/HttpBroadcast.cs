@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Http.Input;
+using PresenceTracker.SignalR.Http.Routing;
 
 namespace PresenceTracker.SignalR.Socket;
 

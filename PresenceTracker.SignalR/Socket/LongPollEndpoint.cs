@@ -9,6 +9,7 @@ using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Http.Input;
 using PresenceTracker.SignalR.Phoenix;
 
 namespace PresenceTracker.SignalR.Socket;

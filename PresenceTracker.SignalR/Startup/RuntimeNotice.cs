@@ -3,7 +3,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Cookies;
 
-namespace PresenceTracker.SignalR.Access;
+namespace PresenceTracker.SignalR.Startup;
 
 /// <summary>Logs at startup what the endpoints need but the runtime lacks. An application may not use those parts, so it starts.</summary>
 internal sealed partial class RuntimeNotice(ILogger<RuntimeNotice> logger) : IHostedService

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Startup;
 
 /// <summary>
 /// Makes browsers revalidate the scripts of our packages, whose URLs are the same in every release. The static file middleware sends no

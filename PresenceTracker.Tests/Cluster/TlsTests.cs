@@ -205,7 +205,7 @@ public sealed class TlsTests : TlsTestBase
     [Fact]
     public async Task Node_warns_when_a_certificate_expires_soon()
     {
-        var log = new RecordingLoggerProvider("PresenceTracker.Security");
+        var log = new RecordingLoggerProvider("PresenceTracker.Configuration");
         using var loggers = LoggerFactory.Create(logging => logging.AddProvider(log));
         var inYears = DateTimeOffset.UtcNow.AddYears(2);
         using var longLived = new TestAuthority(until: inYears);

@@ -3,7 +3,9 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Routing.Patterns;
 using PresenceTracker.Discovery;
-using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Http.Bulk;
+using PresenceTracker.SignalR.Http.Input;
+using PresenceTracker.SignalR.Http.Routing;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Socket;
 

@@ -1,4 +1,4 @@
-using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Http.Bulk;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Socket;
 

@@ -13,41 +13,15 @@ public sealed partial class TidyTests
     private static readonly string[] Files = [.. Repository.SourceFiles()];
     private static readonly ConcurrentDictionary<string, CompilationUnitSyntax> Parsed = new();
 
-    // Their layer or subject decides their folder, but they keep the namespace in which they were released.
-    private static readonly string[] FilesWithReleasedNamespace =
+    // Public types whose layer decides their folder. Applications import them with the feature that uses them.
+    private static readonly string[] FilesInAnotherNamespace =
     [
-        "PresenceTracker/Actors/DeliveryActor.cs",
-        "PresenceTracker/Actors/LastSeenActor.cs",
-        "PresenceTracker/Actors/PeerWait.cs",
-        "PresenceTracker/Configuration/NodeTls.cs",
         "PresenceTracker/Subscriptions/KeyChange.cs",
         "PresenceTracker/Wire/PresenceNews.cs",
         "PresenceTracker.SignalR/Configuration/PresenceApiOptions.cs",
         "PresenceTracker.SignalR/Configuration/PresenceHubOptions.cs",
-        "PresenceTracker.SignalR/Startup/RuntimeNotice.cs",
-        "PresenceTracker.SignalR/Startup/ScriptCaching.cs",
         "PresenceTracker.SignalR/Errors/PresenceRefusedException.cs",
-        "PresenceTracker.SignalR/Hubs/Tokens/HubTokenValidator.cs",
-        "PresenceTracker.SignalR/Hubs/UserTracking/UserTrackingFilter{THub}.cs",
-        "PresenceTracker.Host/Settings/SecretFiles.cs",
-        "PresenceTracker.Host/Http/OriginMiddleware.cs",
-        "PresenceTracker.Host/Http/RenewedCertificate.cs",
-        "PresenceTracker.Host/Monitoring/HubErrorLog.cs",
-        "PresenceTracker.Host/Monitoring/StartNotice.cs",
-        "PresenceTracker.Host/Webhooks/WebhookSender.cs",
     ];
-
-    // The same for whole folders.
-    private static readonly Dictionary<string, string> ReleasedNamespacesByFolder = new()
-    {
-        ["PresenceTracker/ClusterClient"] = "PresenceTracker.Clients",
-        ["PresenceTracker/Views/Search"] = "PresenceTracker.Views",
-        ["PresenceTracker.SignalR/Http/Bulk"] = "PresenceTracker.SignalR.Http",
-        ["PresenceTracker.SignalR/Http/Endpoints"] = "PresenceTracker.SignalR.Http",
-        ["PresenceTracker.SignalR/Http/Input"] = "PresenceTracker.SignalR.Http",
-        ["PresenceTracker.SignalR/Http/Routing"] = "PresenceTracker.SignalR.Http",
-        ["PresenceTracker.SignalR/Http/Streams"] = "PresenceTracker.SignalR.Http",
-    };
 
     private static IEnumerable<string> InProcessFiles =>
         Files.Where(file => file.StartsWith("PresenceTracker.Tests/", StringComparison.Ordinal));
@@ -75,10 +49,10 @@ public sealed partial class TidyTests
     public void Namespaces_match_folders() =>
         AssertNone(
             from file in Files
-            where file.StartsWith("PresenceTracker", StringComparison.Ordinal) && !FilesWithReleasedNamespace.Contains(file)
+            where file.StartsWith("PresenceTracker", StringComparison.Ordinal) && !FilesInAnotherNamespace.Contains(file)
             from declaration in Parse(file).Members.OfType<BaseNamespaceDeclarationSyntax>()
             let name = declaration.Name.ToString()
-            where name.StartsWith("PresenceTracker.", StringComparison.Ordinal) && name != NamespaceOf(file[..file.LastIndexOf('/')])
+            where name.StartsWith("PresenceTracker.", StringComparison.Ordinal) && name != file[..file.LastIndexOf('/')].Replace('/', '.')
             select $"{file} is in the namespace {name}"
         );
 
@@ -143,8 +117,6 @@ public sealed partial class TidyTests
         var found = violations.ToList();
         Assert.True(found.Count == 0, string.Join('\n', found));
     }
-
-    private static string NamespaceOf(string folder) => ReleasedNamespacesByFolder.GetValueOrDefault(folder) ?? folder.Replace('/', '.');
 
     private static CompilationUnitSyntax Parse(string file) =>
         Parsed.GetOrAdd(file, _ => CSharpSyntaxTree.ParseText(Repository.Read(file)).GetCompilationUnitRoot());

@@ -1,10 +1,10 @@
-using PresenceTracker.Actors;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Messages;
 using PresenceTracker.Protocol.Messages;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Wire;
 
-namespace PresenceTracker.Messages;
+namespace PresenceTracker.Actors;
 
 /// <summary>
 /// Delivers application messages between nodes, apart from the presence actors so that those never wait for message traffic. It passes

@@ -1,9 +1,8 @@
-using PresenceTracker.Actors;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol.LastSeen;
 using PresenceTracker.Protocol.Node;
 
-namespace PresenceTracker.Reading;
+namespace PresenceTracker.Actors;
 
 /// <summary>
 /// Replicates the times at which users were last online. It passes each message to <c>LastSeenPart</c>, which decides, and executes the

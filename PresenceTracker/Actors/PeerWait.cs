@@ -1,4 +1,4 @@
-namespace PresenceTracker.Reading;
+namespace PresenceTracker.Actors;
 
 /// <summary>What a starting node with <c>WaitForPeers</c> is waiting for. Its actors write this, and any thread can read it.</summary>
 internal sealed class PeerWait(bool isEnabled)

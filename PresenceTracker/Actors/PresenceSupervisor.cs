@@ -5,7 +5,6 @@ using PresenceTracker.Discovery;
 using PresenceTracker.Messages;
 using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Node;
-using PresenceTracker.Reading;
 using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Actors;

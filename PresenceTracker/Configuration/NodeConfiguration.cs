@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using PresenceTracker.Security;
 
 namespace PresenceTracker.Configuration;
 

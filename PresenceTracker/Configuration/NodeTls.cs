@@ -4,10 +4,9 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport.DotNetty;
-using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 
-namespace PresenceTracker.Security;
+namespace PresenceTracker.Configuration;
 
 /// <summary>
 /// TLS between nodes that trust only their own certificate authority. The operating system's trust store would admit anyone who can buy a

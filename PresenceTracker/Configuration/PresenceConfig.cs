@@ -2,7 +2,6 @@ using System.Text.Json;
 using Akka.Configuration;
 using Akka.Remote.Transport.DotNetty;
 using Microsoft.Extensions.Configuration;
-using PresenceTracker.Security;
 
 namespace PresenceTracker.Configuration;
 

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Logging;
 using PresenceTracker.Configuration;
 using PresenceTracker.Configuration.Hocon;
 using PresenceTracker.Protocol.Leases;
-using PresenceTracker.Security;
 
 namespace PresenceTracker;
 

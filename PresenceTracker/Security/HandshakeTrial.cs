@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Event;
 using Akka.Remote.Transport.DotNetty;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 
 namespace PresenceTracker.Security;

@@ -1,3 +1,5 @@
+using PresenceTracker.Views.Search;
+
 namespace PresenceTracker.Views;
 
 /// <summary>Selects the keys that a page is part of. The default value selects all keys.</summary>

@@ -1,3 +1,5 @@
+using PresenceTracker.Views.Search;
+
 namespace PresenceTracker.Views;
 
 /// <summary>

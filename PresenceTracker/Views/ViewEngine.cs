@@ -1,4 +1,5 @@
 using PresenceTracker.Subscriptions;
+using PresenceTracker.Views.Search;
 
 namespace PresenceTracker.Views;
 

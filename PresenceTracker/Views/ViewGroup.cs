@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using PresenceTracker.Views.Search;
 
 namespace PresenceTracker.Views;
 

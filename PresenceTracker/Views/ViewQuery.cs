@@ -1,6 +1,7 @@
 using System.Globalization;
 using PresenceTracker.Configuration;
 using PresenceTracker.Views;
+using PresenceTracker.Views.Search;
 
 namespace PresenceTracker;
 

@@ -1,4 +1,5 @@
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Views.Search;
 
 namespace PresenceTracker.Views;
 

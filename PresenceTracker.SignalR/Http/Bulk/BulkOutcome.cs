@@ -1,6 +1,6 @@
 using PresenceTracker.Protocol.Replication;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Bulk;
 
 /// <summary>The response to a bulk request: the number of items with each result.</summary>
 internal sealed class BulkOutcome

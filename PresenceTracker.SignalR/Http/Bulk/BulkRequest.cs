@@ -1,6 +1,7 @@
 using PresenceTracker.Owners;
+using PresenceTracker.SignalR.Http.Endpoints;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Bulk;
 
 /// <summary>Tracks the presences in a request's body, in batches as its JSON objects arrive. Invalid ones are skipped.</summary>
 internal sealed class BulkRequest(ApiRequest request, Owner owner, bool? isInvisible)

@@ -1,6 +1,7 @@
 using System.Text;
+using PresenceTracker.SignalR.Http.Input;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Bulk;
 
 /// <summary>
 /// The text of a bulk body, as the UTF-8 stream that the JSON parser needs. It adds what the parser lacks: size limits, and the line on

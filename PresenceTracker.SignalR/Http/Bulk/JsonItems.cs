@@ -2,8 +2,9 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using PresenceTracker.SignalR.Http.Input;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Bulk;
 
 /// <param name="Line">The one-based line on which the value starts.</param>
 internal readonly record struct JsonItem(int Line, JsonElement Value);

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using PresenceTracker.Configuration;
 using PresenceTracker.Owners;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Bulk;
 
 /// <summary>Parses one presence of a bulk request. The properties only describe its schema for OpenAPI.</summary>
 internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)

@@ -1,7 +1,8 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http.HttpResults;
+using PresenceTracker.SignalR.Http.Input;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Endpoints;
 
 /// <summary>Lets backends and operators ban users.</summary>
 internal static class BanEndpoints

@@ -1,6 +1,8 @@
 using Microsoft.AspNetCore.Http.HttpResults;
+using PresenceTracker.SignalR.Http.Bulk;
+using PresenceTracker.SignalR.Http.Input;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Endpoints;
 
 /// <summary>Lets a backend track many leased presences with one request.</summary>
 internal static class BulkEndpoint

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http.HttpResults;
 using PresenceTracker.SignalR.Sessions.Inspection;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Endpoints;
 
 /// <summary>Shows operators why a user is, or is not, listed.</summary>
 internal static class ConnectionEndpoints

@@ -1,4 +1,6 @@
-namespace PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Http.Streams;
+
+namespace PresenceTracker.SignalR.Http.Endpoints;
 
 /// <summary>Streams the presence changes of many topics to backends.</summary>
 internal static class EventEndpoint

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http.HttpResults;
+using PresenceTracker.SignalR.Http.Routing;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Endpoints;
 
 /// <summary>Looks up a key's topics and its last-seen time, and forgets that time.</summary>
 internal static class KeyEndpoints

@@ -1,8 +1,10 @@
 using Microsoft.AspNetCore.Http.HttpResults;
 using PresenceTracker.Load;
 using PresenceTracker.Protocol.Replication;
+using PresenceTracker.SignalR.Http.Input;
+using PresenceTracker.SignalR.Http.Routing;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Endpoints;
 
 /// <summary>Lets a backend track a presence for a user. It stays listed while the backend renews its lease through any node.</summary>
 internal static class LeaseEndpoints

@@ -1,7 +1,9 @@
 using Microsoft.AspNetCore.Http.HttpResults;
 using PresenceTracker.Messages;
+using PresenceTracker.SignalR.Http.Input;
+using PresenceTracker.SignalR.Http.Routing;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Endpoints;
 
 /// <summary>Lets a backend, or a user that the authorizer permits, publish a message to all listeners of a topic.</summary>
 internal static class MessageEndpoints

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http.HttpResults;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Endpoints;
 
 /// <summary>The cluster as this node sees it.</summary>
 internal static class NodeEndpoints

@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Http.HttpResults;
+using PresenceTracker.SignalR.Http.Input;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Endpoints;
 
 /// <summary>One presence as an operator sees it.</summary>
 /// <param name="Owner">The connection, lease or actor that determines its lifetime.</param>

@@ -2,9 +2,12 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http.HttpResults;
+using PresenceTracker.SignalR.Http.Input;
+using PresenceTracker.SignalR.Http.Routing;
+using PresenceTracker.SignalR.Http.Streams;
 using PresenceTracker.SignalR.Phoenix;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Endpoints;
 
 /// <summary>Serves a topic's presence list, its counts and its stream of server-sent events over HTTP.</summary>
 internal static class TopicEndpoints

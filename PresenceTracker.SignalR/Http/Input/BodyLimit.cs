@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Input;
 
 /// <summary>The size limit of a request body, with the names that its error reports.</summary>
 internal readonly record struct BodyLimit(string Name, int BytesMax, string Option)

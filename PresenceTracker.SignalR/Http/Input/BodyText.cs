@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Input;
 
 /// <summary>Decodes a body as UTF-8, or in the encoding of its byte order mark.</summary>
 internal static class BodyText

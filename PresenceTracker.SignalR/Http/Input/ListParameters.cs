@@ -3,7 +3,7 @@ using System.Text;
 using PresenceTracker.Configuration;
 using PresenceTracker.SignalR.Hubs;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Input;
 
 /// <summary>The query parameters that select part of a topic's list. Numbers are text, so that errors can name the value.</summary>
 internal readonly record struct ListParameters(string[]? Keys, string? Offset, string? Limit, string? Prefix, string? Search, string? Group)

@@ -1,6 +1,6 @@
 using PresenceTracker.Owners;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Input;
 
 /// <summary>Validates query parameters. Endpoints bind them as text, so that an error can name the value and what is allowed.</summary>
 internal static class QueryParameters

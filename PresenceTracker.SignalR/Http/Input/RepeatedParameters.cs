@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Input;
 
 /// <summary>
 /// Reduces <c>owner=web&amp;owner=web</c> to one value, which ASP.NET Core would bind as <c>web,web</c>. This must happen before the

@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Input;
 
 /// <summary>Reads request bodies up to a size limit. The limit is enforced here, because not every web server has its own.</summary>
 internal static class RequestBody

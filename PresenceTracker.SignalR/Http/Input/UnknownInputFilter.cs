@@ -5,8 +5,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.SignalR.Http.Routing;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Input;
 
 /// <summary>
 /// Compares a request's query with the parameters of its route's handler. A write with an unknown or contradictory parameter is rejected,

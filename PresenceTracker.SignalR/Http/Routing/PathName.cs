@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Routing;
 
 /// <summary>A topic or a key from the path, decoded. <see cref="PathNamesPolicy"/> puts it into the route values percent-encoded.</summary>
 internal readonly record struct PathName(string Value)

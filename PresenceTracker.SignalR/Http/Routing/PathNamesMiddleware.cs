@@ -1,8 +1,9 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
+using PresenceTracker.SignalR.Http.Input;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Routing;
 
 /// <summary>
 /// Puts the topics and keys that are missing from <see cref="HttpRequest.Path"/> into it: <c>.</c> and <c>..</c>, which the server has

@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Routing.Matching;
 using Microsoft.AspNetCore.Routing.Patterns;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Routing;
 
 /// <summary>
 /// Routing loses information: it cannot tell <c>%2F</c> from <c>%252F</c> in a topic or key. So this replaces the API's route values with

@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http.Features;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Routing;
 
 /// <summary>
 /// The path as the client sent it. <see cref="HttpRequest.Path"/> cannot carry every name: the server has removed <c>.</c> and <c>..</c>

@@ -6,7 +6,7 @@ using PresenceTracker.Handlers;
 using PresenceTracker.SignalR.Phoenix;
 using PresenceTracker.Subscriptions;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Streams;
 
 /// <summary>
 /// Streams many topics as server-sent events: <c>present</c> for each existing presence, <c>synced</c> once those have been sent, and then

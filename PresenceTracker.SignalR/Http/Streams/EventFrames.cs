@@ -4,7 +4,7 @@ using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Streams;
 
 /// <summary>Encodes server-sent events.</summary>
 internal static class EventFrames

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Options;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Streams;
 
 /// <summary>Limits the number of open event streams. Thread-safe.</summary>
 internal sealed class EventStreamSlots(IOptions<PresenceApiOptions> options)

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Streams;
 
 /// <summary>
 /// Writes server-sent events, and keep-alive comment lines while idle. A client that reads nothing for 30 s is disconnected. Thread-safe.

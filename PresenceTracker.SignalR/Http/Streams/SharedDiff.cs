@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using PresenceTracker.SignalR.Phoenix;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Streams;
 
 /// <summary>
 /// Accounts once for the memory of a diff that is queued for any number of <see cref="ClusterEventStream"/> clients. Thread-safe.

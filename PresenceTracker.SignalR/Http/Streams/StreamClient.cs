@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Http.Streams;
 
 /// <summary>Adapts an HTTP request to a <see cref="ClientSession"/>, which checks access and rechecks it after changes.</summary>
 /// <remarks>The endpoint writes the events. A stream cannot drop one topic, so a revocation ends it via <see cref="Closed"/>.</remarks>

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Hubs.Clients;
 using PresenceTracker.SignalR.Hubs.Rooms;
+using PresenceTracker.SignalR.Hubs.UserTracking;
 
 namespace PresenceTracker.SignalR.Hubs.Admission;
 

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
 using PresenceTracker.SignalR.Cookies;
 using PresenceTracker.SignalR.Feeds;
-using PresenceTracker.Views;
+using PresenceTracker.Views.Search;
 
 namespace PresenceTracker.SignalR.Hubs.Calls;
 

@@ -10,9 +10,8 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Http;
-using PresenceTracker.SignalR.Hubs.Tokens;
 
-namespace PresenceTracker.SignalR.Hubs;
+namespace PresenceTracker.SignalR.Hubs.Tokens;
 
 /// <summary>Checks a hub connection's new token with the authentication schemes and the authorization policy of its endpoint.</summary>
 /// <param name="connect">The request that opened the connection. Each token is checked in a copy of it, as its only credential.</param>

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Hubs.Tokens;
 
 namespace PresenceTracker;
 

@@ -5,9 +5,8 @@ using Microsoft.Extensions.Options;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs.Clients;
-using PresenceTracker.SignalR.Hubs.UserTracking;
 
-namespace PresenceTracker.SignalR.Hubs;
+namespace PresenceTracker.SignalR.Hubs.UserTracking;
 
 /// <summary>
 /// Lists (tracks) each connection of an application's hub in a topic, under its user id, and starts the <see cref="UserEventSubscriber"/>

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.Options;
 using PresenceTracker;
-using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Hubs.UserTracking;
 
 namespace Microsoft.Extensions.DependencyInjection;
 

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using PresenceTracker.SignalR.Feeds;
-using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Http.Streams;
 using PresenceTracker.SignalR.Phoenix;
 using EventStream = PresenceTracker.Tests.Support.EventStream;
 

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using PresenceTracker.Host;
+using PresenceTracker.Host.Monitoring;
 
 namespace PresenceTracker.Tests.Host.Monitoring;
 

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
-using PresenceTracker.Host;
+using PresenceTracker.Host.Http;
 
 namespace PresenceTracker.Tests.Host.Security;
 

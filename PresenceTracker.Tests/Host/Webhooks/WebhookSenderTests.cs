@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.Handlers;
-using PresenceTracker.Host;
+using PresenceTracker.Host.Webhooks;
 using PresenceTracker.Subscriptions;
 using PresenceTracker.Tests.Library.Diagnostics;
 

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using PresenceTracker.Security;
 
 namespace PresenceTracker.Tests.Library.Configuration;
 

@@ -12,7 +12,7 @@ public sealed class LogMessageTests
             BindingFlags.DeclaredOnly | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Static | BindingFlags.Instance;
         string[] assemblies = ["PresenceTracker", "PresenceTracker.SignalR", "PresenceTracker.Blazor"];
         var messages = (
-            from assembly in assemblies.Select(Assembly.Load).Append(typeof(PresenceTracker.Host.WebhookSender).Assembly)
+            from assembly in assemblies.Select(Assembly.Load).Append(typeof(PresenceTracker.Host.Webhooks.WebhookSender).Assembly)
             from type in assembly.GetTypes()
             from method in type.GetMethods(All)
             from message in method.GetCustomAttributes<LoggerMessageAttribute>()

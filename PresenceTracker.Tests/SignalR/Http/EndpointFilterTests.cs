@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Http.Routing;
 
 namespace PresenceTracker.Tests.SignalR.Http;
 

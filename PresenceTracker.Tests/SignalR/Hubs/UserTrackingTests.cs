@@ -192,7 +192,7 @@ public sealed class UserTrackingTests : WebServerTest
     [Fact]
     public async Task A_failing_callback_and_a_rejected_user_are_logged_and_keep_their_connection()
     {
-        var log = new RecordingLoggerProvider("PresenceTracker.SignalR.Hubs.UserTrackingFilter");
+        var log = new RecordingLoggerProvider("PresenceTracker.SignalR.Hubs.UserTracking.UserTrackingFilter");
         var app = await StartAsync(
             NoGrace,
             configure: options => options.OnUserList = (_, _) => throw new InvalidOperationException("broken"),

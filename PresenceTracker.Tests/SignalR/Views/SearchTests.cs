@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using PresenceTracker.Views;
+using PresenceTracker.Views.Search;
 
 namespace PresenceTracker.Tests.SignalR.Views;
 

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>Orders text, ignoring case and accents: by Unicode collation if .NET uses ICU, and otherwise by folded code points.</summary>
 /// <param name="Rules">The rules of a culture; null for Unicode's default order.</param>

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>
 /// Derives the further words by which users search for a name. A <em>compound</em> is a sequence of parts with no space between them, or

@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using System.Text;
 
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>
 /// Matches Korean text while it is being typed. A keyboard adds each consonant to the previous syllable until a vowel follows, so 이서 is

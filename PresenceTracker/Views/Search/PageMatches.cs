@@ -1,4 +1,4 @@
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>The matches of a page's filter, and those of the same filter without its group, which the group counts need.</summary>
 internal readonly record struct PageMatches(RankedMatches Own, RankedMatches OfAllGroups)

@@ -1,4 +1,4 @@
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>
 /// Reads search results in display order without sorting them. The search index is a B+ tree with a row for each word of each key's name,

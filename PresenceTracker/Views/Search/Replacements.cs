@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Collections.Frozen;
 using System.Text;
 
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>Replaces single characters of a text in one pass.</summary>
 internal sealed class Replacements

@@ -1,4 +1,4 @@
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>
 /// Updates the viewers (subscribers) of word searches in one topic with one sort order. Viewers with the same filter and hidden keys, such

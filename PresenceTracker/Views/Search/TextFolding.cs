@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>
 /// Removes the differences between texts that users do not type. Every rule replaces one character regardless of its neighbors, so that

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>Handles a query that an input method is still composing.</summary>
 internal static partial class TypedText

@@ -1,4 +1,4 @@
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>Finds the users (keys) of one snapshot of a topic by word prefix, in the field that its list is sorted by. Immutable.</summary>
 /// <remarks>A key's <em>record</em> holds, as bytes, that field's value and words, and its <em>group</em> (its <c>GroupBy</c> field). Each

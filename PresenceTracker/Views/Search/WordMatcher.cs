@@ -1,7 +1,7 @@
 using System.Numerics;
 using System.Text;
 
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>
 /// Tests the rows (one per word of a key's name) that a search finds. <see cref="Screen"/> cheaply rules out most by their signature, a

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>Finds the parts of a word that users type on their own, although no separator marks them.</summary>
 internal static class WordParts

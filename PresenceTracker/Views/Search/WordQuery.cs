@@ -1,4 +1,4 @@
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>One way in which a search text can match a name. A search runs several, and lists the better matches first.</summary>
 /// <param name="Beginnings">Each must begin one of the name's <see cref="Words"/>. Never empty.</param>

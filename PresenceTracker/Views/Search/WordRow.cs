@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Numerics;
 using System.Text;
 
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>A row of the index that finds a topic's keys (users) by name: one word of one name. Sorts by word, then as on a page.</summary>
 /// <remarks>

@@ -1,4 +1,4 @@
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>Finds the users (keys) of one state of a topic by the beginnings of the words in their names. Not thread-safe.</summary>
 /// <remarks>

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace PresenceTracker.Views;
+namespace PresenceTracker.Views.Search;
 
 /// <summary>
 /// The analyzer of names and search texts. It splits both into words, and encodes each so that its beginnings are prefixes of its bytes.
