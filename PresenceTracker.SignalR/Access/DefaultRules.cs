@@ -96,7 +96,7 @@ internal sealed record DefaultRules(PresenceHubOptions Options)
         Admits(caller)
             ? PresenceAccess.Allowed
             : Anonymous(
-                $"If the topic is public, add options.AllowAnonymousReads(\"{Excerpt.Of(topic)}\") to AddPresence, "
+                $"If the topic is public, add options.AllowAnonymousReads(\"{Excerpt.Of(topic)}\") to AddSignalR().AddPresence, "
                     + "or list it in --public-topics on the standalone server"
             );
 
@@ -107,7 +107,7 @@ internal sealed record DefaultRules(PresenceHubOptions Options)
         : Refuse(
             PresenceErrorCode.Forbidden,
             "The status and last-seen time of users are not open to clients.",
-            "To show every user's status, add options.AllowStatus() to AddPresence. To show only some, override MayWatchAsync"
+            "To show every user's status, add options.AllowStatus() to AddSignalR().AddPresence. To show only some, override MayWatchAsync"
         );
 
     private static bool MatchesAny(IEnumerable<string> patterns, string topic, string? user) =>
@@ -117,8 +117,8 @@ internal sealed record DefaultRules(PresenceHubOptions Options)
         Refuse(
             PresenceErrorCode.Forbidden,
             "This topic is not open to clients.",
-            $"If clients may use the topic, add options.AllowTopics(\"{Excerpt.Of(topic)}\") to AddPresence, or a prefix that ends in *. "
-                + "On the standalone server, the topic needs a user token or the API key"
+            $"If clients may use the topic, add options.AllowTopics(\"{Excerpt.Of(topic)}\") to AddSignalR().AddPresence, "
+                + "or a prefix that ends in *. On the standalone server, the topic needs a user token or the API key"
         );
 
     private static PresenceAccess Refuse(PresenceErrorCode code, string reason, string? missingRule) =>
