@@ -14,8 +14,13 @@ public static class PresenceBackplaneExtensions
     /// Redis is not required.
     /// </summary>
     /// <remarks>
-    /// Adds a node that reads the <c>Presence</c> configuration section. To set options in code, call <c>AddPresenceTracker</c> before or
-    /// after this method. The backplane works with or without <c>AddPresence</c>.
+    /// <para>Adds a node that reads the <c>Presence</c> configuration section. To set options in code, call <c>AddPresenceTracker</c>
+    /// before or after this method. The backplane works with or without <c>AddPresence</c>.</para>
+    /// <para>An awaited send waits while every recipient on this server has a backlog, and one of them reads at least 1 MiB per second. A
+    /// backlog is a queue that is half full, or holds an eighth of <c>NodeQueueBytesMax</c>. While the memory for copies of messages over
+    /// 64 KiB is used up, one backlog can be enough.</para>
+    /// <para>A send to one connection of this server waits until the message is written. Canceling it ends only the wait. Group changes
+    /// ignore their cancellation token, as in Microsoft's backplanes.</para>
     /// </remarks>
     public static ISignalRServerBuilder AddPresenceBackplane(this ISignalRServerBuilder builder)
     {
