@@ -157,7 +157,10 @@ internal sealed class DepartureSimulation
             return;
 
         _checker.Kicked(OwnerOf(user, attempt: 1), _cluster.Events.Now);
-        _nodes[1].Forwarding.Order(HolderAction.Disconnect, OwnerOf(user, attempt: 1));
+        if (_prng.Chance(0.5))
+            _nodes[1].Forwarding.RemoveOwner(OwnerOf(user, attempt: 1), disconnects: true);
+        else
+            _nodes[1].Forwarding.Order(HolderAction.Disconnect, OwnerOf(user, attempt: 1));
     }
 
     private void Return(DepartedUser user)

@@ -61,6 +61,8 @@ internal sealed class Simulation
             Include(LeaseOrderSimulation.Run(seed, isTraced, trace));
         if (report.HasPassed && seed % LeaseClockSimulation.SeedInterval == 0)
             Include(LeaseClockSimulation.Run(seed, isTraced, trace));
+        if (report.HasPassed && seed % RemovalSimulation.SeedInterval == 0)
+            Include(RemovalSimulation.Run(seed, isTraced, trace));
         if (report.HasPassed && seed % StartupSimulation.SeedInterval == 0)
             Include(StartupSimulation.Run(seed, isTraced, trace));
         return report;

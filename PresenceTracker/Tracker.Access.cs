@@ -1,3 +1,5 @@
+using PresenceTracker.Protocol.Time;
+
 namespace PresenceTracker;
 
 // Notifies all nodes that a user's permissions have changed. The client endpoints then check them again.
@@ -12,6 +14,9 @@ public sealed partial class Tracker
         add => _runtime.Events.ReauthorizationRequested += value;
         remove => _runtime.Events.ReauthorizationRequested -= value;
     }
+
+    /// <summary>The clock on which a kick is ordered against the connections of this node.</summary>
+    internal LeaseClock LeaseClock => _runtime.LeaseClock;
 
     /// <summary>
     /// Makes every node authorize the user's open subscriptions again, and end those that are no longer allowed. Call it after you have

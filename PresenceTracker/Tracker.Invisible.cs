@@ -138,7 +138,4 @@ public sealed partial class Tracker
             request.CanFailOver
         );
     }
-
-    private IEnumerable<Presence> GetInvisibleByOwner(string owner) =>
-        InvisibleTopics().SelectMany(topic => topic).Where(presence => presence.IsOwnedBy(owner));
 }

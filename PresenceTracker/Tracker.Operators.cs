@@ -1,5 +1,6 @@
 using System.Text;
 using PresenceTracker.Protocol.Leases;
+using PresenceTracker.Protocol.Removals;
 
 namespace PresenceTracker;
 
@@ -52,7 +53,10 @@ public sealed partial class Tracker
     /// Raised with the user id and the reason when a call on any node disconnects a user or bans the user from all topics. If your code
     /// serves connections of that user, close them, including those that have no presence.
     /// </summary>
-    /// <remarks>It is raised on a thread pool thread.</remarks>
+    /// <remarks>
+    /// It is raised on a thread pool thread. If this node learns of a kick late, and the user has joined a topic here since, only
+    /// <see cref="ConnectionRemoved"/> is raised, for the earlier connections.
+    /// </remarks>
     public event Action<string, string> UserRemoved
     {
         add => _runtime.Events.UserRemoved += value;
@@ -99,27 +103,30 @@ public sealed partial class Tracker
     /// Ends all presences of a key on all nodes, and closes their connections and all other connections of the user with that id. The user
     /// can reconnect; use <see cref="BanAsync"/> to prevent that.
     /// </summary>
-    /// <remarks>The connections are reported through <see cref="ConnectionRemoved"/> and <see cref="UserRemoved"/>.</remarks>
+    /// <remarks>
+    /// The connections are reported through <see cref="ConnectionRemoved"/> and <see cref="UserRemoved"/>. A node that is unreachable
+    /// applies the kick when it returns, as described for <see cref="UntrackKeyAsync"/>.
+    /// </remarks>
     /// <param name="reason">Text that is shown to the user, at most 256 bytes of UTF-8.</param>
     /// <returns>The number of presences that were ended. Connections without a presence are closed but not counted.</returns>
     /// <exception cref="LimitExceededException">The key or reason is too long, or too many calls are waiting for other nodes.</exception>
     public Task<HoldersResult> DisconnectAsync(string key, string reason = "", CancellationToken cancellationToken = default)
     {
         Settings.CheckKey(key);
-        return FindAndRemoveAsync(topic: null, () => GetAllByKey(key), reason, disconnect: true, cancellationToken, user: key);
+        return ResultOfAsync(RemoveMatchingAsync(new(Topic: null, key, Owner: null), reason, disconnect: true, cancellationToken));
     }
 
     /// <summary>Ends all presences of a key in a topic, regardless of their owners and nodes.</summary>
     /// <remarks>
-    /// The listed presences end at once. The call then asks the other nodes for those that they have just tracked, and waits up to 1 second
-    /// for a node that is not known to be unreachable. The owner can track a presence again. The next renewal of a lease does so.
+    /// The call waits up to 1 second for the other nodes. One that is unreachable applies the removal when it returns within 20 minutes, to
+    /// the presences that began before the call. The owner can track a presence again. The next renewal of a lease does so.
     /// </remarks>
     /// <inheritdoc cref="RemoveAsync"/>
     public Task<HoldersResult> UntrackKeyAsync(string topic, string key, string reason = "", CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(topic);
         ArgumentNullException.ThrowIfNull(key);
-        return FindAndRemoveAsync(topic, () => GetAllByKey(topic, key), reason, disconnect: false, cancellationToken);
+        return ResultOfAsync(RemoveMatchingAsync(new(topic, key, Owner: null), reason, disconnect: false, cancellationToken));
     }
 
     /// <summary>Ends all presences of a key in all topics, regardless of their owners and nodes.</summary>
@@ -127,18 +134,16 @@ public sealed partial class Tracker
     public Task<HoldersResult> UntrackKeyEverywhereAsync(string key, string reason = "", CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(key);
-        return FindAndRemoveAsync(topic: null, () => GetAllByKey(key), reason, disconnect: false, cancellationToken);
+        return ResultOfAsync(RemoveMatchingAsync(new(Topic: null, key, Owner: null), reason, disconnect: false, cancellationToken));
     }
 
-    /// <summary>Ends all presences of an owner on all nodes. This scans every presence in the cluster.</summary>
+    /// <summary>Ends all presences of an owner on all nodes. Each node scans every presence in the cluster.</summary>
     /// <param name="owner">A value of <see cref="Presence.Owner"/>, such as <c>connection:ID</c> or <c>lease:NAME</c>.</param>
     /// <inheritdoc cref="UntrackKeyAsync"/>
     public Task<HoldersResult> UntrackOwnerAsync(string owner, string reason = "", CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(owner);
-        return FindAndRemoveAsync(topic: null, Find, reason, disconnect: false, cancellationToken);
-
-        IEnumerable<Presence> Find() => GetByOwner(owner).Concat(GetInvisibleByOwner(owner));
+        return ResultOfAsync(RemoveMatchingAsync(new(Topic: null, Key: null, owner), reason, disconnect: false, cancellationToken));
     }
 
     /// <summary>Returns the presences of a key in all topics.</summary>
@@ -160,33 +165,24 @@ public sealed partial class Tracker
     public Task<HoldersResult> RefreshAsync(string key, CancellationToken cancellationToken = default) =>
         _leases.SendToHoldersAsync(HolderAction.Refresh, GetByKey(key), text: "", cancellationToken);
 
-    /// <summary>Like <see cref="RemoveAsync"/>, but also finds the presences whose track calls have just returned on other nodes.</summary>
-    /// <param name="topic">The topic of those presences; null if they can be in any.</param>
-    /// <param name="user">A user whose other connections close too, also those without a presence.</param>
-    internal Task<HoldersResult> FindAndRemoveAsync(
-        string? topic,
-        Func<IEnumerable<Presence>> find,
+    /// <summary>Ends the matching presences on all nodes. The token ends only the caller's wait.</summary>
+    /// <param name="disconnect">Whether their connections close. With only a key as the filter, all of that user's connections do.</param>
+    internal async Task<RemovalOutcome> RemoveMatchingAsync(
+        RemovalFilter filter,
         string reason,
         bool disconnect,
-        CancellationToken cancellationToken,
-        string? user = null
+        CancellationToken cancellationToken
     )
     {
-        if (user is not null)
-            Settings.CheckKey(user);
+        cancellationToken.ThrowIfCancellationRequested();
+        CheckReason(reason);
+        return await _removals.RemoveAsync(filter, disconnect, reason).WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
 
-        if (cancellationToken.IsCancellationRequested)
-            return Task.FromCanceled<HoldersResult>(cancellationToken);
-
-        // The token ends only the caller's wait. Otherwise a slow peer and a short timeout would leave what that peer has just tracked.
-        return RemoveAsync().WaitAsync(cancellationToken);
-
-        async Task<HoldersResult> RemoveAsync()
-        {
-            CheckReason(reason);
-            var call = new HolderCall(disconnect ? HolderAction.Disconnect : HolderAction.Remove, [], reason);
-            return await _leases.RemoveAsync(call, topic, find, user).ConfigureAwait(false);
-        }
+    private static async Task<HoldersResult> ResultOfAsync(Task<RemovalOutcome> removal)
+    {
+        var (count, unanswered, _) = await removal.ConfigureAwait(false);
+        return new HoldersResult(count, unanswered);
     }
 
     private static void CheckReason(string reason)

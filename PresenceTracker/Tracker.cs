@@ -34,6 +34,7 @@ public sealed partial class Tracker
     private readonly LeaseForwarding _leases;
     private readonly LeaseHandoverRequests _leaseHandover;
     private readonly ReauthorizationRequests _reauthorizations;
+    private readonly RemovalRequests _removals;
     private readonly RequestCheck _check;
 
     internal Tracker(NodeRuntime runtime, IActorRef supervisor)
@@ -51,6 +52,7 @@ public sealed partial class Tracker
         _leases = new LeaseForwarding(runtime, _shards);
         _leaseHandover = new LeaseHandoverRequests(runtime);
         _reauthorizations = new ReauthorizationRequests(runtime, _leases);
+        _removals = new RemovalRequests(runtime, _leases);
         _check = new RequestCheck(runtime.Settings);
     }
 

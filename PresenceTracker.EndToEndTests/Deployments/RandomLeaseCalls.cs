@@ -16,7 +16,7 @@ internal sealed record BackendRequest(string Key, BackendRequestKind Kind, strin
 /// <summary>Whatever keeps the leases of <see cref="RandomLeaseCalls"/>.</summary>
 internal interface ILeaseService
 {
-    /// <returns>False if the request timed out, so that it may or may not take effect.</returns>
+    /// <returns>False if the request timed out, so that a <c>Put</c> may or may not take effect.</returns>
     Task<bool> SendAsync(BackendRequest request);
 
     /// <returns>What each node shows, by key.</returns>
@@ -91,7 +91,8 @@ internal sealed class RandomLeaseCalls(ILeaseService service, int seed)
 
         async Task<RecordedCall> RecordAsync(BackendRequest request)
         {
-            var succeeded = await service.SendAsync(request);
+            // An end or a removal that has timed out must still take effect.
+            var succeeded = await service.SendAsync(request) || request.Kind != BackendRequestKind.Put;
             var write = new RecordedCall($"{request.Kind}", began, succeeded ? _clock.Elapsed : null) { HasFailed = !succeeded };
             return request.Kind != BackendRequestKind.Put
                 ? write with

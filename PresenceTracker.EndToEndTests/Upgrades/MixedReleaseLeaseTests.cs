@@ -90,6 +90,25 @@ public sealed class MixedReleaseLeaseTests
         await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, "ann");
     }
 
+    [Fact]
+    public async Task A_kick_through_either_release_closes_a_connection_on_the_other()
+    {
+        using var older = HostFolder.OfRelease(Releases.Previous);
+        await using var cluster = await StartAsync(older);
+
+        foreach (var (holder, called) in new[] { (cluster.Hosts[0], cluster.Hosts[1]), (cluster.Hosts[1], cluster.Hosts[0]) })
+        {
+            await using var client = await SignalRClient.ConnectAsync(holder.Hub);
+            await client.JoinAsync(Room, "bob");
+
+            using var kicked = await called.Http.DeleteAsync("api/presences?key=bob&disconnect=true&reason=spam");
+
+            Assert.Equal("""{"ended":1}""", await kicked.Content.ReadAsStringAsync());
+            Assert.Contains("spam", (await client.CloseErrorAsync())!.Message, StringComparison.Ordinal);
+            await HostCluster.WaitForKeysAsync(cluster.Hosts, Room);
+        }
+    }
+
     private static async Task<HostCluster> StartAsync(HostFolder older)
     {
         var cluster = await HostCluster.StartAsync(3, older);

@@ -23,9 +23,14 @@ internal sealed class CatchUpRequest(UnresponsivePeers unresponsive, List<NodeId
 
     /// <summary>Returns a step for each group of peers that is done. Each must be executed before the next is taken.</summary>
     /// <param name="topics">Null for all topics.</param>
-    public static IEnumerable<WriteStep.CatchUp> Steps(UnresponsivePeers unresponsive, IEnumerable<string>? topics)
+    /// <param name="among">Null for all peers.</param>
+    public static IEnumerable<WriteStep.CatchUp> Steps(
+        UnresponsivePeers unresponsive,
+        IEnumerable<string>? topics,
+        List<NodeId>? among = null
+    )
     {
-        var request = new CatchUpRequest(unresponsive, [.. unresponsive.Others], topics);
+        var request = new CatchUpRequest(unresponsive, [.. unresponsive.Others.Where(peer => among?.Contains(peer) != false)], topics);
         for (var pending = request.Peers.Count; pending > 0; )
         {
             var step = new WriteStep.CatchUp(request);

@@ -3,8 +3,8 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Leases;
 
 /// <summary>
-/// The peers that have not answered a catch-up, although they count as up. That happens if only the link to this node is broken, or while
-/// Redis is down. All shards share it, so that a node waits for such a peer once. Thread-safe.
+/// The peers that have not answered a catch-up or a removal, although they count as up. That happens if only the link to this node is
+/// broken, or while Redis is down. All parts share it, so that a node waits for such a peer once. Thread-safe.
 /// </summary>
 internal sealed class UnresponsivePeers(NodeDirectory directory)
 {

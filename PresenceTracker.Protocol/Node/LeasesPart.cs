@@ -1,6 +1,7 @@
 using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Membership;
+using PresenceTracker.Protocol.Removals;
 using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Node;
@@ -30,10 +31,16 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 
     internal LeaseClock Clock { get; init; } = new();
 
+    /// <summary>It shares this part's mailbox.</summary>
+    internal RemovalsPart Removals { get; init; } = null!;
+
     public void Receive(object message, IPartContext context)
     {
         switch (message)
         {
+            case RemovalInput or LeaseInput.MessageReceived(_, RemovalMessage):
+                Removals.Receive(message, context);
+                break;
             case LeaseInput.MessageReceived(var from, HandoverMessage handover) when _core.IsPeer(from):
                 PassToShard(from, handover, context);
                 break;
@@ -60,6 +67,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                 OnShardResult(served, context);
                 break;
             case MembershipEffect effect:
+                Removals.Receive(effect, context);
                 _haveShardsStarted |= effect is MembershipEffect.IdentityConfirmed; // They start once the node's id is confirmed.
                 foreach (var input in InputsOf(effect))
                 {

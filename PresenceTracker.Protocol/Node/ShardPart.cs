@@ -3,6 +3,7 @@ using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.LastSeen;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Membership;
+using PresenceTracker.Protocol.Removals;
 using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Node;
@@ -40,6 +41,12 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     /// <summary>False if the node has opted out of handovers.</summary>
     internal bool TakesLeasesOver { get; set; } = true;
 
+    internal RememberedRemovals Removals { get; init; } = new(startedAt: default);
+
+    /// <summary>Returns the matching presences that readers see. Only a shard that applies removals needs it.</summary>
+    internal Func<RemovalFilter, IEnumerable<Presence>> Find { get; init; } =
+        _ => throw new InvariantViolationException("The shard cannot search its presences.");
+
     /// <summary>The core of the current epoch; null before the first epoch, and once the shard stays down.</summary>
     internal ReplicationCore? Core { get; private set; }
 
@@ -60,7 +67,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         }
 
         _effects.Clear();
-        Core = new ReplicationCore(options, identity.BeginEpoch(), published(), Clock);
+        Core = new ReplicationCore(options, identity.BeginEpoch(), published(), Clock, Removals);
         _handover?.BeginEpoch(Core);
         _catchUp?.BeginEpoch();
         Handle(new ReplicationInput.Started(), context);
@@ -124,6 +131,9 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
             case HandoverMessageReceived or RelayedStep or LeaseHandover.Tick or PeerCatchUp.Tick:
                 _handover?.Receive(message, context);
                 _catchUp?.Receive(message, Core!, context);
+                break;
+            case RemovalBatch removals:
+                WriteNow(removals.RequestFor(Core!, Find), context);
                 break;
             case CatchUpRequest request:
                 _currentMessage = null; // The catch-up keeps the request across a crash.
@@ -216,6 +226,9 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 break;
             case LeaseHandoverRequested requested:
                 requested.Complete(0); // Other nodes no longer list the presences of a shard that stays down.
+                break;
+            case RemovalBatch removals:
+                removals.Fail(identity.Shard, fault, context);
                 break;
             case CatchUpRequest catchUp:
                 catchUp.Peers.ForEach(peer => catchUp.Complete(peer, isBehind: false, context));

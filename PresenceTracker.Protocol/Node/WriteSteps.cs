@@ -18,7 +18,7 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
 
     internal LeaseClock Clock { get; init; } = new();
 
-    internal UnresponsivePeers Unresponsive { get; } = new(directory);
+    internal UnresponsivePeers Unresponsive { get; init; } = new(directory);
 
     /// <summary>Yields the steps of a write. See <see cref="OwnerWrite"/>.</summary>
     /// <param name="results">Receives the results in the order of the operations.</param>

@@ -213,6 +213,12 @@ public sealed class Presence
         }
     }
 
+    /// <summary>
+    /// When a presence that is not a lease began, to order it against removals. Only its own node knows it. It is the time on the lease
+    /// clock since that node's start, which takes half the memory of a stamp.
+    /// </summary>
+    internal TimeSpan TrackedAt { get; set; }
+
     /// <summary>An upper bound of the bytes that this presence takes in a message.</summary>
     internal int EncodedBytesMax =>
         EncodedOverheadBytes + Utf8Length(Topic) + Utf8Length(Key) + _text.Length - (Has(AttemptFlag) || Term > 0 ? 0 : TermBytes);

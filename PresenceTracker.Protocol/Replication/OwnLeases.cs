@@ -199,9 +199,9 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
 
         var arrival = clock.Next();
         var ended = new LeaseEnd(end.Id, arrival.AtMost(end.NotAfter));
-        if (own is not null)
+        if (own is not null && !end.IsPartOfRemoval)
             ends.RememberAndSend(ended, now);
-        else if (!end.IsFirstAttempt)
+        else if (!end.IsPartOfRemoval && !end.IsFirstAttempt)
             ends.Remember(ended, now);
 
         // The user was last seen when the lease ended on the other node.
@@ -223,7 +223,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         };
         if (replayed.Lease is { } held)
             _held[presence.Id] = held;
-        set.Track(track, presence.Term);
+        set.Track(track, presence.Term, presence.TrackedAt);
     }
 
     /// <summary>After a batch, sets the last-seen times of the leases that yielded, and reclaims the others.</summary>

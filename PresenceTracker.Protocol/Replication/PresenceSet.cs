@@ -42,8 +42,9 @@ public sealed class PresenceSet
     /// <summary>The sequence of the last local operation that was sent to the peers; null for a set that sends nothing.</summary>
     internal ulong? FlushedTo { get; set; }
 
-    internal IEnumerable<PresenceId> LocalLeases =>
-        _self.Entries.Between(0, ulong.MaxValue).Where(presence => presence.Term > 0).Select(presence => presence.Id);
+    internal IEnumerable<Presence> Local => _self.Entries.Between(0, ulong.MaxValue);
+
+    internal IEnumerable<PresenceId> LocalLeases => Local.Where(presence => presence.Term > 0).Select(presence => presence.Id);
 
     internal long LogBytes => _budget.Bytes;
 
@@ -74,11 +75,12 @@ public sealed class PresenceSet
     /// and the status is <see cref="TrackStatus.NotTracked"/>. <see cref="ChangeBatch.EndedAutomatically"/> reports both cases.
     /// </remarks>
     /// <param name="term">For a lease that is new here, <see cref="NextTerm"/> or its term before a crash. Otherwise 0.</param>
-    public TrackResult Track(WriteOperation.Track track, int term = 0)
+    /// <param name="trackedAt">See <see cref="Presence.TrackedAt"/>.</param>
+    public TrackResult Track(WriteOperation.Track track, int term = 0, TimeSpan trackedAt = default)
     {
         if (_self.Get(track.Id) is { } existing)
         {
-            return TrackAgain(existing, track);
+            return TrackAgain(existing, track, trackedAt);
         }
 
         var presence = new Presence(Self, NextSequence(), track.Id, track.Ref, track.Meta, track.LeaveGrace, term)
@@ -87,6 +89,7 @@ public sealed class PresenceSet
             IsInvisible = track.IsInvisible == true,
             LoginStamp = track.LoginStamp,
             Attempt = track.Attempt,
+            TrackedAt = trackedAt,
             Stamps = StampsOf(track.Id, term),
         };
         if (Listing.HasLaterAttemptThan(presence))
@@ -255,9 +258,11 @@ public sealed class PresenceSet
         return batch;
     }
 
-    private TrackResult TrackAgain(Presence existing, WriteOperation.Track track)
+    private TrackResult TrackAgain(Presence existing, WriteOperation.Track track, TimeSpan trackedAt)
     {
-        Listing.Release(existing); // Cancels a running leave grace.
+        // This cancels a running leave grace. The owner has then connected again, which an earlier removal must not undo.
+        if (Listing.Release(existing))
+            existing.TrackedAt = trackedAt;
         var grace = track is { OrUpdate: true, IsLease: true } ? track.LeaveGrace : existing.LeaveGrace;
         if (track.IsInvisible is { } isInvisible && isInvisible != existing.IsInvisible)
             return ToggleVisibility(existing, track.Ref, track.OrUpdate ? track.Meta : existing.Meta, grace, track.Since);
@@ -288,6 +293,7 @@ public sealed class PresenceSet
             IsInvisible = existing.IsInvisible,
             LoginStamp = login?.LoginStamp ?? existing.LoginStamp,
             Attempt = login?.Attempt ?? existing.Attempt,
+            TrackedAt = existing.TrackedAt,
         };
         _self.Remove(existing);
         _self.Insert(presence);
@@ -311,6 +317,7 @@ public sealed class PresenceSet
             IsInvisible = !existing.IsInvisible,
             LoginStamp = existing.LoginStamp,
             Attempt = existing.Attempt,
+            TrackedAt = existing.TrackedAt,
         };
         _self.Insert(toggled);
         Listing.Update(existing, toggled);

@@ -1,4 +1,5 @@
 using PresenceTracker.Protocol.Leases;
+using PresenceTracker.Protocol.Removals;
 
 namespace PresenceTracker.Protocol.Replication;
 
@@ -6,7 +7,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// Remembers the ends of leases, and repeats one when an older copy of its lease appears. That happens if the copy's holder was
 /// unreachable, or if its track had not been replicated yet.
 /// </summary>
-internal sealed class RepeatedEnds(PresenceSet set, ReplicationOptions options)
+internal sealed class RepeatedEnds(PresenceSet set, ReplicationOptions options, RememberedRemovals removals)
 {
     private readonly EndedLeases _ended = new(options.EndedLeasesMax, options.EndedLeasesKeptFor);
 
@@ -31,8 +32,14 @@ internal sealed class RepeatedEnds(PresenceSet set, ReplicationOptions options)
         }
     }
 
-    /// <summary>Returns the lease's remembered end, if that is later than the renewal.</summary>
+    /// <summary>Returns the lease's latest remembered end or removal, if that is later than the renewal.</summary>
     public LeaseEnd? After(PresenceId id, LeaseStamp renewal, MonotonicTime now) =>
+        removals.EndOf(id, now) is var removed && removed > renewal
+            ? EndAfter(id, removed, now) ?? new LeaseEnd(id, removed)
+            : EndAfter(id, renewal, now);
+
+    // A removal is not repeated from here. Its record reaches every node.
+    private LeaseEnd? EndAfter(PresenceId id, LeaseStamp renewal, MonotonicTime now) =>
         _ended.EndOf(id, now) is { } at && at > renewal ? new LeaseEnd(id, at) : null;
 
     /// <summary>
@@ -73,7 +80,7 @@ internal sealed class RepeatedEnds(PresenceSet set, ReplicationOptions options)
     // A copy may have been renewed since its stamp was replicated, so its holder checks again.
     private void Resend(NodeId holder, IEnumerable<Presence> copies, MonotonicTime now, List<ReplicationEffect> effects)
     {
-        var ends = copies.Select(copy => After(copy.Id, copy.Stamps.Renewal, now)).OfType<LeaseEnd>().Distinct().ToImmutableArray();
+        var ends = copies.Select(copy => EndAfter(copy.Id, copy.Stamps.Renewal, now)).OfType<LeaseEnd>().Distinct().ToImmutableArray();
         if (!ends.IsEmpty)
             effects.Add(new ReplicationEffect.ResendLeaseEnds(holder, ends));
     }

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Membership;
+using PresenceTracker.Protocol.Removals;
 
 namespace PresenceTracker.Protocol.Replication;
 
@@ -18,6 +19,7 @@ public sealed class ReplicationCore
 {
     private readonly ReplicationOptions _options;
     private readonly LeaseClock _clock;
+    private readonly LeaseStamp _startedAt;
     private readonly TokenSource _tokens;
     private readonly RepeatedEnds _ends;
     private readonly ReplicaReports _reports; // Reports to gossip and readers how much of each node's data this shard has.
@@ -26,6 +28,7 @@ public sealed class ReplicationCore
     private readonly ReturningNodes _returning; // Finds how far to catch up with a node that was down before showing its users.
     private readonly PausedLeaveGraces _pausedGraces; // Ends the delays before a leave that ran out while the process was paused.
     private readonly SilentOwners _silentOwners = new(); // The last sign of life of lost connections and expired leases.
+    private TimeSpan? _batchTime; // Read once per batch, because all shards share the clock.
     private ulong? _visibilityTimer;
     private ulong? _queuedWritesTimer;
     private ulong? _rebuildTimer;
@@ -33,16 +36,22 @@ public sealed class ReplicationCore
 
     /// <param name="self">Identifies the replica: the data that this shard writes in this epoch.</param>
     /// <param name="before">The state of the previous epoch that readers see; empty for epoch 0.</param>
-    internal ReplicationCore(ReplicationOptions options, ReplicaId self, PublishedState before, LeaseClock clock)
+    internal ReplicationCore(
+        ReplicationOptions options,
+        ReplicaId self,
+        PublishedState before,
+        LeaseClock clock,
+        RememberedRemovals removals
+    )
     {
-        (_options, _clock) = (options, clock);
+        (_options, _clock, _startedAt) = (options, clock, removals.StartedAt);
 
         // A timer of an earlier epoch may fire after the crash, so its token must not match a token of this epoch.
         _tokens = new TokenSource((ulong)self.Epoch << 32);
 
         // A later epoch publishes its state under a higher version, even if that state is empty.
         Set = new PresenceSet(self, options.Set, self.Epoch == 0 ? before.Version : before.Version + 1) { FlushedTo = 0 };
-        _ends = new RepeatedEnds(Set, options);
+        _ends = new RepeatedEnds(Set, options, removals);
         Set.Listing.Holder = Leases = new OwnLeases(Set, _silentOwners, _ends, clock);
         _pausedGraces = new PausedLeaveGraces(Set);
         _returning = new ReturningNodes(Set, options.ShowReturnedAfter, _tokens);
@@ -63,6 +72,9 @@ public sealed class ReplicationCore
 
     /// <summary>Whether the set may lack presences or writes, because the shard has just restarted.</summary>
     internal bool IsRebuilding => _rebuild.MustWait;
+
+    /// <summary>Returns when a local presence began. Each renewal begins a lease again.</summary>
+    internal LeaseStamp BeginningOf(Presence own) => own.Term > 0 ? Leases.StampsOf(own.Id).Renewal : _startedAt + own.TrackedAt;
 
     /// <inheritdoc cref="SilentOwners.SilenceOf"/>
     internal TimeSpan? SilenceOf(PresenceId id, MonotonicTime now) => _silentOwners.SilenceOf(id, now);
@@ -154,6 +166,7 @@ public sealed class ReplicationCore
 
     private void Write(IReadOnlyList<ReplicationInput.Write> writes, MonotonicTime now, List<ReplicationEffect> effects)
     {
+        _batchTime = null;
         var answers = new ReplicationEffect[writes.Count];
         for (var i = 0; i < answers.Length; i++)
         {
@@ -228,7 +241,7 @@ public sealed class ReplicationCore
     private TrackResult Track(WriteOperation.Track track)
     {
         _silentOwners.OnTracked(track.Id);
-        return Set.Track(track);
+        return Set.Track(track, trackedAt: _batchTime ??= _clock.Next() - _startedAt);
     }
 
     /// <summary>Lists presences of the previous epoch again, with the refs (version ids) that they had.</summary>

@@ -109,6 +109,9 @@ public abstract record WriteOperation(PresenceId Id)
     {
         /// <summary>Whether the caller sends the end again if this node does not hold the lease. It is then not remembered yet.</summary>
         internal bool IsFirstAttempt { get; init; }
+
+        /// <summary>Whether a removal's record stands for this end, so that the shard need not remember it.</summary>
+        internal bool IsPartOfRemoval { get; init; }
     }
 
     /// <param name="Text">The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</param>

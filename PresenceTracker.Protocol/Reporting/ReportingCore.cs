@@ -22,6 +22,9 @@ namespace PresenceTracker.Protocol.Reporting;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReportingCore
 {
+    /// <summary>The topic in which the reporters list themselves.</summary>
+    internal const string Topic = "presence:handlers";
+
     private readonly ReportingOptions _options;
     private readonly ReportingClock _clock = new();
     private readonly SortedDictionary<string, TopicView> _topics = new(StringComparer.Ordinal); // This node's copy of the presences.

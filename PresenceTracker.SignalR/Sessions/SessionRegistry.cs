@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Handlers;
+using PresenceTracker.Protocol.Time;
 using PresenceTracker.SignalR.Configuration;
 using PresenceTracker.SignalR.Enrichment;
 using PresenceTracker.SignalR.Feeds;
@@ -24,7 +25,9 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     public const char OwnerSeparator = '#';
 
     private readonly ConcurrentDictionary<string, ClientSession> _sessions = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, HashSet<ClientSession>> _byUser = new(StringComparer.Ordinal);
+
+    // With the time since which each session is the user's, so that a late kick spares their next sign-in.
+    private readonly Dictionary<string, Dictionary<ClientSession, LeaseStamp>> _byUser = new(StringComparer.Ordinal);
     private readonly ILogger _logger;
 
     public SessionRegistry(
@@ -60,8 +63,8 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         tracker.ConnectionRemoved += OnConnectionRemoved;
         SignOuts = signOuts;
         signOuts?.Added += name => Array.ForEach(Of(name), CloseIfSignedOut);
-        tracker.UserRemoved += (userId, reason) =>
-            Array.ForEach(Of(userId), session => session.Driver.Apply(core => core.Kick(userId, Kicked(reason))));
+        tracker.Events.UserKicked += (userId, kick) =>
+            Array.ForEach(Of(userId, kick.Cutoff), session => session.Driver.Apply(core => core.Kick(userId, Kicked(kick.Reason))));
         tracker.BanChanged += OnBanned;
         tracker.Events.BanLoaded += OnBanned;
         tracker.ReauthorizationRequested += userId => Array.ForEach(Of(userId), session => session.Reauthorize());
@@ -156,7 +159,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         {
             if (!_byUser.TryGetValue(userId, out var sessions))
                 _byUser[userId] = sessions = [];
-            sessions.Add(session);
+            sessions.TryAdd(session, Tracker.LeaseClock.Next());
         }
 
         // A sign-out that has just arrived did not find the session.
@@ -246,9 +249,11 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     private ClientSession? OfOwner(string connectionId) =>
         _sessions.GetValueOrDefault(connectionId.IndexOf(OwnerSeparator) is > 0 and var end ? connectionId[..end] : connectionId);
 
-    private ClientSession[] Of(string userId)
+    private ClientSession[] Of(string userId, LeaseStamp? before = null)
     {
         lock (_byUser)
-            return _byUser.TryGetValue(userId, out var sessions) ? [.. sessions] : [];
+            return _byUser.TryGetValue(userId, out var sessions)
+                ? [.. sessions.Where(one => !(one.Value >= before)).Select(one => one.Key)]
+                : [];
     }
 }

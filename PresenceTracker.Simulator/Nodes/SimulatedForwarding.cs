@@ -3,7 +3,11 @@ namespace PresenceTracker.Simulator.Nodes;
 /// <summary>Runs the steps of callers' requests about presences that other nodes may hold, as <c>LeaseForwarding</c> does.</summary>
 internal sealed class SimulatedForwarding(SimulatedNode node)
 {
-    private readonly WriteSteps _steps = new(node.Directory, id => node.ShardOf(id.Topic).View.GetAllById(id)) { Clock = node.LeaseClock };
+    private readonly WriteSteps _steps = new(node.Directory, id => node.ShardOf(id.Topic).View.GetAllById(id))
+    {
+        Clock = node.LeaseClock,
+        Unresponsive = node.Unresponsive,
+    };
 
     /// <param name="completed">Called with the results, or with null if a shard has failed. Never called if the node dies.</param>
     public void Write(ImmutableArray<WriteOperation> operations, Action<IReadOnlyList<TrackResult>?> completed) =>
@@ -15,36 +19,29 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
             );
         });
 
-    /// <summary>Applies a moderation action to all of the owner's presences, by contacting their holders.</summary>
-    /// <param name="completed">Called with the number of presences that a removal has ended, and whether every node has answered.</param>
-    public void Order(HolderAction action, string owner, Action<int, bool>? completed = null) =>
+    /// <summary>Applies a moderation action to the owner's presences that this node lists, by contacting their holders.</summary>
+    public void Order(HolderAction action, string owner) =>
         node.Call(() =>
         {
-            var call = new HolderCall(action, [], "moderated");
-            if (action == HolderAction.Refresh)
-                Refresh(call, [.. ListedOf(owner)]);
-            else
-                Remove(new RemovalSteps(_steps, call, topic: null, () => ListedOf(owner)), completed);
+            var call = new HolderCall(action, [], "moderated") { Began = node.LeaseClock.Next() };
+            var listed = ListedOf(owner).ToList();
+            Run(_steps.CallHolders(call, listed, new TrackResult?[listed.Count]).GetEnumerator(), _ => { });
         });
+
+    /// <summary>Removes the owner's presences on all nodes.</summary>
+    /// <param name="completed">Called with the number of presences that have ended.</param>
+    public void RemoveOwner(string owner, bool disconnects, Action<int>? completed = null) =>
+        node.Call(() => Remove(new(Topic: null, Key: null, owner), disconnects, outcome => completed?.Invoke(outcome.Count)));
+
+    /// <summary>Begins a removal or a kick now. Call it from <see cref="SimulatedNode.Call"/>.</summary>
+    public void Remove(RemovalFilter filter, bool disconnects, Action<RemovalOutcome> completed)
+    {
+        var record = new RemovalCall(filter, disconnects, "moderated", node.LeaseClock.Next());
+        node.Tell(Part.Leases, new RemovalInput.Requested(record, outcome => node.Call(() => completed(outcome!))));
+    }
 
     private IEnumerable<Presence> ListedOf(string owner) =>
         node.Shards.SelectMany(shard => shard.View.AllTopics).SelectMany(topic => topic).Where(presence => presence.Owner == owner);
-
-    private void Refresh(HolderCall call, List<Presence> listed) =>
-        Run(_steps.CallHolders(call, listed, new TrackResult?[listed.Count]).GetEnumerator(), _ => { });
-
-    private void Remove(RemovalSteps removal, Action<int, bool>? completed)
-    {
-        var running = 2;
-        Run(removal.EndListed(first: []).GetEnumerator(), OnDone);
-        Run(removal.EndUnlisted().GetEnumerator(), OnDone);
-
-        void OnDone(bool isDone)
-        {
-            if (isDone && --running == 0)
-                completed?.Invoke(removal.Outcome.Count, removal.Outcome.Unanswered.Count == 0);
-        }
-    }
 
     private void Run(IEnumerator<WriteStep> steps, Action<bool> completed)
     {

@@ -6,6 +6,7 @@ internal sealed class SimulatedLeases(SimulatedNode node) : SimulatedPart(node, 
     private readonly LeasesPart _part = new(new LeaseOptions(), node.StartedAs, node.Options.Shards, node.NextRef)
     {
         Clock = node.LeaseClock,
+        Removals = new RemovalsPart(new LeaseOptions(), node.Options.Shards, node.LeaseClock, node.Removals, node.Unresponsive),
     };
 
     public override void Execute(object effect)
@@ -20,6 +21,10 @@ internal sealed class SimulatedLeases(SimulatedNode node) : SimulatedPart(node, 
                 break;
             case OwnersDisconnected(var call):
                 Node.Cluster.Check(checker => checker.OwnersDisconnected(Node, call.Ids));
+                break;
+            case RemovalApplied applied:
+                Node.Cluster.Coverage.Add(applied.From is null ? "own removal applied" : "removal of another node applied");
+                Node.Cluster.Check(checker => checker.OwnersDisconnected(Node, applied.Ended));
                 break;
             case LeaseEffect.RequestCompleted(_, var outcome, _):
                 Node.Cluster.Coverage.Add($"lease request: {outcome}");

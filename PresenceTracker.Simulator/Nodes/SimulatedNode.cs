@@ -25,11 +25,13 @@ internal sealed class SimulatedNode
         Clock = clock;
         var startedAt = clock.Now;
         LeaseClock = new LeaseClock(new LeaseStamp(cluster.WallClockOf(slot).Ticks), () => clock.Now - startedAt);
+        Removals = new RememberedRemovals(LeaseClock.Next());
         _prng = prng;
         _parts = new SimulatedPart?[(int)Part.Shard0 + Options.Shards];
         _lastArrival = new MonotonicTime[_parts.Length];
         _lastReceived = new MonotonicTime[_parts.Length];
         Directory = new NodeDirectory(self);
+        Unresponsive = new UnresponsivePeers(Directory);
         Forwarding = new SimulatedForwarding(this);
         Publisher = new SimulatedPublisher(this);
         Coordinator = new SimulatedCoordinator(this);
@@ -68,9 +70,13 @@ internal sealed class SimulatedNode
 
     public NodeDirectory Directory { get; }
 
+    public UnresponsivePeers Unresponsive { get; }
+
     public SimulatedClock Clock { get; }
 
     public LeaseClock LeaseClock { get; }
+
+    public RememberedRemovals Removals { get; }
 
     public SimulatedCoordinator Coordinator { get; }
 

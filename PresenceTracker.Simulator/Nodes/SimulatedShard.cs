@@ -23,6 +23,8 @@ internal sealed class SimulatedShard : SimulatedPart
             BatchEnding = RecordBatch,
             Clock = node.LeaseClock,
             NextRef = node.NextRef,
+            Removals = node.Removals,
+            Find = filter => View.AllTopics.SelectMany(topic => topic).Where(filter.Matches),
         };
     }
 

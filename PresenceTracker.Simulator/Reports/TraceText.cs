@@ -33,6 +33,9 @@ internal static class TraceText
                 $"Offer {offer.Token} {string.Join(", ", offer.Leases.Select(one => one.Id))}",
             LeaseMessage.HolderRequest request =>
                 $"HolderRequest {request.Token} {request.Call.Action} {string.Join(", ", request.Call.Ids)}",
+            RemovalMessage.RemovalRequest request =>
+                $"RemovalRequest {request.First} {string.Join(", ", request.Records.Select(record => record.Filter))}",
+            RemovalMessage.RemovalAnswer answer => $"RemovalAnswer {answer.First} {string.Join(", ", answer.Counts)}",
             LeaseMessage.LeaseAnswer answer => $"LeaseAnswer {answer.Token} {string.Join(", ", answer.Results)}",
             _ => message.ToString(),
         };

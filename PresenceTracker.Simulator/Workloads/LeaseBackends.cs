@@ -134,8 +134,7 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
         cluster.Trace.Write(node, $"ends {lease.Id}");
         if (prng.Chance(0.5))
         {
-            // A ban or kick ends its user's presences with this call.
-            node.Forwarding.Order(HolderAction.Disconnect, lease.Id.Owner, (count, _) => OnEnded(count > 0));
+            node.Forwarding.RemoveOwner(lease.Id.Owner, disconnects: true, count => OnEnded(count > 0));
             return;
         }
 

@@ -22,7 +22,10 @@ internal sealed class Moderator(SimulatedCluster cluster, Prng prng)
         if (!client.Node.IsAlive || !cluster.Truth.IdsOf(client.Node).Any(id => id.Owner == client.Owner.Id))
             return;
 
-        Ask(client, action);
+        if (prng.Chance(0.5))
+            cluster.Workload.AnyNode()?.Forwarding.RemoveOwner(client.Owner.Id, disconnects: action == HolderAction.Disconnect);
+        else
+            Ask(client, action);
         cluster.Events.After(RetryInterval, () => AskToRemove(client, action));
     }
 

@@ -69,9 +69,7 @@ internal sealed class OrderedBackend(SimulatedCluster cluster, PresenceId id, Fu
             _ => track with { IsInvisible = call.IsInvisible },
         };
         if (kind == CallKind.Remove)
-            node.Forwarding.Order(HolderAction.Remove, id.Owner, (_, isDone) =>
-                Return(isDone ? TrackStatus.Untracked : TrackStatus.Unanswered)
-            );
+            node.Forwarding.RemoveOwner(id.Owner, disconnects: prng.Chance(0.5), _ => Return(TrackStatus.Untracked));
         else
             node.Forwarding.Write([operation], results => Return(results![0].Status));
         if (!waits)
@@ -79,9 +77,10 @@ internal sealed class OrderedBackend(SimulatedCluster cluster, PresenceId id, Fu
 
         void Return(TrackStatus status)
         {
-            // An update misses a lease that its node neither lists nor can ask for.
-            var hasMissed = status == TrackStatus.NotTracked && !call.IsEnd && (wasAnyPaused || IsAnyPaused());
-            var returned = call with { Returned = cluster.Events.Elapsed, HasFailed = status == TrackStatus.Unanswered || hasMissed };
+            // An update misses a lease that its node neither lists nor can ask for. An end must take effect whatever its result.
+            var hasMissed = status == TrackStatus.NotTracked && (wasAnyPaused || IsAnyPaused());
+            var hasFailed = !call.IsEnd && (status == TrackStatus.Unanswered || hasMissed);
+            var returned = call with { Returned = cluster.Events.Elapsed, HasFailed = hasFailed };
             Record(kind, returned with { Description = $"{call.Description} {status}" }, status, node);
             cluster.Trace.Write(node, $"{id.Key} returns {_calls[^1]}");
             Pending--;

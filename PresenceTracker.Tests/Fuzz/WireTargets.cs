@@ -81,6 +81,7 @@ internal sealed class WireTargets : IDisposable
                     || message == typeof(PresenceNews) => AllocatedBytesMax + (400 * WireLimits.EntriesMax),
             _ when message == typeof(LeaseMessage.LeaseRequest)
                     || message == typeof(LeaseMessage.HolderRequest)
+                    || message == typeof(PresenceTracker.Protocol.Removals.RemovalMessage.RemovalRequest)
                     || message == typeof(ClientMessage.ClientCalls) => AllocatedBytesMax + (300 * WireLimits.LeaseCallsMax),
             _ when message.DeclaringType == typeof(PresenceTracker.Protocol.Tables.TableMessage) => AllocatedBytesMax
                 + (200 * PresenceTracker.Protocol.Tables.PageLimits.RowsMaxOfProtocol),

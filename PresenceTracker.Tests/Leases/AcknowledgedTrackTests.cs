@@ -54,9 +54,9 @@ public sealed class AcknowledgedTrackTests : VirtualNodesTest
     }
 
     [Theory]
-    [InlineData("path", 0, 1)]
-    [InlineData("key", 1, 0)]
-    public async Task A_silent_peer_delays_one_end_by_a_second_and_is_not_reported_afterwards(string end, int firstWait, int secondWait)
+    [InlineData("path", 0, 1, true)]
+    [InlineData("key", 1, 0, false)]
+    public async Task A_silent_peer_delays_only_one_end_by_a_second(string end, int firstWait, int secondWait, bool isComplete)
     {
         var (holder, other, silent) = await StartAsync();
         await TrackUnreplicatedAsync(holder, other, LongLease);
@@ -69,7 +69,7 @@ public sealed class AcknowledgedTrackTests : VirtualNodesTest
         var third = EndAsync(end, other);
         Assert.InRange(await Time.UntilAsync(() => third.IsCompleted), TimeSpan.Zero, Seconds(0.1));
 
-        Assert.Equal([(1, true), (0, true), (0, true)], [await first, await second, await third]);
+        Assert.Equal([(1, isComplete), (0, isComplete), (0, isComplete)], [await first, await second, await third]);
     }
 
     [Theory]

@@ -85,7 +85,7 @@ public sealed class BystanderTests : LeaseClusterTest
         Assert.Equal(1, (await WithinAsync(OneWait, node.UntrackKeyAsync(Topics[0], "ann"))).Count);
 
         foreach (var topic in Topics[1..])
-            Assert.Equal((1, 0), OutcomeOf(await WithinAsync(AtOnce, node.UntrackKeyAsync(topic, "ann"))));
+            Assert.Equal((1, 1), OutcomeOf(await WithinAsync(AtOnce, node.UntrackKeyAsync(topic, "ann"))));
     }
 
     [Theory]

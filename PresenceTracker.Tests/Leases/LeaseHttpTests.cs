@@ -35,28 +35,43 @@ public sealed class LeaseHttpTests : LeaseClusterTest
     [Fact]
     public async Task An_absent_lease_returns_404_and_an_absent_key_200_while_a_link_is_broken()
     {
-        var (server, _) = await StartWithBrokenLinkAsync();
+        var (server, silent) = await StartWithBrokenLinkAsync();
         Assert.Equal(HttpStatusCode.NotFound, (await DeleteAsync(server, AbsentLease, Seconds(1.1))).Status);
 
         for (var elapsed = 0; elapsed < 45; elapsed += 5)
         {
             Assert.Equal(HttpStatusCode.NotFound, (await DeleteAsync(server, AbsentLease, AtOnce)).Status);
-            Assert.Equal((HttpStatusCode.OK, """{"ended":0}"""), await DeleteAsync(server, AbsentKey, AtOnce));
+            Assert.Equal(Unanswered(silent), await DeleteAsync(server, AbsentKey, AtOnce));
             await Time.AdvanceAsync(Seconds(5));
         }
     }
 
     [Fact]
-    public async Task A_removal_by_key_returns_503_only_if_it_has_itself_waited_for_the_silent_node()
+    public async Task A_removal_of_an_absent_key_returns_200_and_names_the_silent_node()
     {
         var (server, silent) = await StartWithBrokenLinkAsync();
 
-        var (status, body) = await DeleteAsync(server, AbsentKey, Seconds(1.1));
+        Assert.Equal(Unanswered(silent), await DeleteAsync(server, AbsentKey, Seconds(1.1)));
+        Assert.Equal(Unanswered(silent), await DeleteAsync(server, AbsentKey, AtOnce));
+    }
+
+    [Fact]
+    public async Task A_removal_returns_503_while_a_silent_node_holds_a_listed_presence_and_applies_later()
+    {
+        var (server, silent) = await StartWithBrokenLinkAsync();
+        await Time.RunAsync(silent.TrackAsync(Room, "ann", LongLease));
+        await Time.UntilAsync(() => server.Tracker.IsOnline("ann"));
+
+        var (status, body) = await DeleteAsync(server, "/api/presences?key=ann", Seconds(3.1));
+        InMemoryTransport.Of(server.Tracker).Heal(InMemoryTransport.Of(silent));
 
         Assert.Equal(HttpStatusCode.ServiceUnavailable, status);
         Assert.Equal([silent.Self.Address], JsonNode.Parse(body)!["unanswered"]!.AsArray().GetValues<string>());
-        Assert.Equal((HttpStatusCode.OK, """{"ended":0}"""), await DeleteAsync(server, AbsentKey, AtOnce));
+        await Time.UntilAsync(() => !server.Tracker.IsOnline("ann"));
     }
+
+    private static (HttpStatusCode, string) Unanswered(Tracker silent) =>
+        (HttpStatusCode.OK, $$"""{"ended":0,"unanswered":["{{silent.Self.Address}}"]}""");
 
     // The other nodes reach both ends of the link, so neither is marked down.
     private async Task<(HubApp Server, Tracker Silent)> StartWithBrokenLinkAsync()

@@ -77,9 +77,9 @@ public abstract class VirtualNodesTest : IAsyncLifetime
     private protected static bool IsOneCluster(IReadOnlyCollection<PresenceNode> nodes) =>
         nodes.All(node => node.Tracker.Nodes.Count(peer => peer.State == NodeState.Up) == nodes.Count);
 
-    private protected async Task<HubApp> StartAppAsync(Action<IServiceCollection>? add = null)
+    private protected async Task<HubApp> StartAppAsync(Action<IServiceCollection>? add = null, bool signsInByQuery = false)
     {
-        var starting = HubApp.StartInMemoryAsync(waitsUntilReady: false, add: services =>
+        var starting = HubApp.StartInMemoryAsync(map: signsInByQuery ? HubApp.SignInByQuery : null, waitsUntilReady: false, add: services =>
         {
             services.AddSingleton<TimeProvider>(Time);
             services.Configure<PresenceTrackerOptions>(options =>

@@ -1,6 +1,7 @@
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Node;
+using PresenceTracker.Protocol.Removals;
 using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
@@ -14,6 +15,13 @@ internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.
     private readonly LeasesPart _part = new(runtime.LeaseOptions, runtime.StartedAs, runtime.Settings.ShardCount, runtime.Refs.Next)
     {
         Clock = runtime.LeaseClock,
+        Removals = new RemovalsPart(
+            runtime.LeaseOptions,
+            runtime.Settings.ShardCount,
+            runtime.LeaseClock,
+            runtime.Removals,
+            runtime.Unresponsive
+        ),
     };
 
     protected override void OnReceive(object message)
@@ -45,6 +53,9 @@ internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.
                 // Use the thread pool, because the handlers that close the connections may be slow.
                 ThreadPool.UnsafeQueueUserWorkItem(Runtime.Events.RemoveConnections, call, preferLocal: false);
                 break;
+            case RemovalApplied applied:
+                OnApplied(applied);
+                break;
             case LeaseEffect.RequestCompleted completed:
                 Runtime.Metrics.LeaseForwarded(completed.Outcome);
                 break;
@@ -61,5 +72,16 @@ internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.
                 base.Execute(effect);
                 break;
         }
+    }
+
+    private void OnApplied(RemovalApplied applied)
+    {
+        var action = applied.Record.Disconnects ? HolderAction.Disconnect : HolderAction.Remove;
+        if (applied is { From: { } from, Ended.IsEmpty: false })
+            Log.HolderRequestReceived(from, action, applied.Ended.Length);
+        if (applied.Record.Disconnects)
+            ThreadPool.UnsafeQueueUserWorkItem(Runtime.Events.RemoveConnections, applied, preferLocal: false);
+        else
+            Runtime.Events.RaisePresencesRemoved(new HolderCall(action, applied.Ended, applied.Record.Reason));
     }
 }

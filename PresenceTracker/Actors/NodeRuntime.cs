@@ -5,6 +5,7 @@ using PresenceTracker.Logins;
 using PresenceTracker.Messages;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Node;
+using PresenceTracker.Protocol.Removals;
 using PresenceTracker.Protocol.Time;
 using PresenceTracker.Reading;
 using PresenceTracker.Storage;
@@ -37,6 +38,7 @@ internal sealed class NodeRuntime : INodeContext
         (Settings, StartedAs, SystemClock, Clock) = (settings, startedAs, systemClock, clock ?? systemClock);
         _createdAt = systemClock.GetUtcNow();
         LeaseClock = StartLeaseClock(systemClock);
+        Removals = new RememberedRemovals(LeaseClock.Next());
         Lifecycle = new NodeLifecycle(systemClock);
         Ports = new PeerPorts(systemClock);
         PeerWait = new PeerWait(settings.ExpectsPeers);
@@ -46,6 +48,7 @@ internal sealed class NodeRuntime : INodeContext
         ViewPairs = [.. Views.Select(view => new ShardViewPair(view))];
         Logins = new LoginRegistry(this, key => ViewPairs.SelectMany(pair => pair.ListsOf(topic: null, key)));
         Directory = new NodeDirectory(startedAs);
+        Unresponsive = new UnresponsivePeers(Directory);
         Metrics = new PresenceMetrics(Directory);
         Background = new BackgroundTasks(Metrics, () => Events.Log, Terminated, systemClock);
         Messages = new MessageExchange(this, Metrics, settings.MessageSendQueueBytesMax);
@@ -91,6 +94,8 @@ internal sealed class NodeRuntime : INodeContext
 
     public LeaseClock LeaseClock { get; }
 
+    public RememberedRemovals Removals { get; }
+
     public PresenceJsonSetup? Json { get; init; }
 
     public LastSeenTimes LastSeen { get; }
@@ -102,6 +107,8 @@ internal sealed class NodeRuntime : INodeContext
     public ImmutableArray<ShardViewPair> ViewPairs { get; }
 
     public NodeDirectory Directory { get; }
+
+    public UnresponsivePeers Unresponsive { get; }
 
     public ProcessLoad Load { get; init; } = ProcessLoad.Shared;
 

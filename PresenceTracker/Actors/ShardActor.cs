@@ -33,6 +33,8 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
             Clock = runtime.LeaseClock,
             NextRef = runtime.Refs.Next,
             TakesLeasesOver = runtime.Settings.LeaseHandover,
+            Removals = runtime.Removals,
+            Find = runtime.ViewPairs[identity.Shard].Find,
         };
         return Props.Create(() => new ShardActor(runtime, identity.Shard, part));
     }

@@ -1,12 +1,22 @@
+using System.Text;
+
 namespace PresenceTracker;
 
 /// <summary>
 /// The result of removing or refreshing presences across the cluster: how many were affected, and which nodes did not respond.
 /// </summary>
-/// <param name="Count">The number of presences that were removed or refreshed.</param>
+/// <param name="Count">The number of presences that were removed or refreshed. A lease counts once for each node that held it.</param>
 /// <param name="Unanswered">
-/// The nodes that hold matching presences but did not respond within 1 second, possibly including this node. Such a node is down, or has a
-/// shard that is down. Its presences may stay listed. If a removal by key or owner has ended nothing, it also names the nodes that it has
-/// waited for in vain.
+/// For a removal by key or owner, or a kick, the nodes that have yet to apply it, including those that are down. They do so when they
+/// return, so you need not repeat the call. For a call with specific presences, the nodes that hold some of them but did not respond within
+/// 1 second, possibly including this node. Those presences may stay listed.
 /// </param>
-public sealed record HoldersResult(int Count, IReadOnlyList<NodeId> Unanswered);
+public sealed record HoldersResult(int Count, IReadOnlyList<NodeId> Unanswered)
+{
+    private bool PrintMembers(StringBuilder builder)
+    {
+        builder.Append("Count = ").Append(Count).Append(", Unanswered = [");
+        builder.AppendJoin(", ", Unanswered.Select(node => node.Address)).Append(']');
+        return true;
+    }
+}

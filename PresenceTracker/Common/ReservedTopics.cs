@@ -1,4 +1,5 @@
 using PresenceTracker.Protocol.Bans;
+using PresenceTracker.Protocol.Reporting;
 
 namespace PresenceTracker;
 
@@ -6,5 +7,5 @@ namespace PresenceTracker;
 internal static class ReservedTopics
 {
     public const string Bans = BanLease.Topic;
-    public const string Handlers = "presence:handlers";
+    public const string Handlers = ReportingCore.Topic;
 }

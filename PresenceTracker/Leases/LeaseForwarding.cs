@@ -14,6 +14,7 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
     private readonly WriteSteps _steps = new(runtime.Directory, id => runtime.ViewPairOf(id.Topic).GetByKey(id.Topic, id.Key, id.Owner))
     {
         Clock = runtime.LeaseClock,
+        Unresponsive = runtime.Unresponsive,
     };
 
     public async Task<TrackResult> WriteAsync(WriteOperation operation, CancellationToken cancellationToken) =>
@@ -34,40 +35,31 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
     }
 
     /// <summary>Asks the nodes that hold the presences to end or refresh them, regardless of their owners.</summary>
-    public async Task<HoldersResult> SendToHoldersAsync(
+    public Task<HoldersResult> SendToHoldersAsync(
         HolderAction action,
         IEnumerable<Presence> presences,
         string text,
+        CancellationToken cancellationToken
+    ) => SendToHoldersAsync(new HolderCall(action, [], text) { Began = runtime.LeaseClock.Next() }, presences, cancellationToken);
+
+    /// <param name="call">The action, without ids.</param>
+    public async Task<HoldersResult> SendToHoldersAsync(
+        HolderCall call,
+        IEnumerable<Presence> presences,
         CancellationToken cancellationToken
     )
     {
         var all = presences.ToList();
         var results = new TrackResult?[all.Count];
-        var call = new HolderCall(action, [], text) { Began = runtime.LeaseClock.Next() };
         await RunAsync(_steps.CallHolders(call, all, results), cancellationToken).ConfigureAwait(false);
-        return ResultOf(RemovalSteps.OutcomeOf([.. all.Zip(results)], behind: []));
+
+        // A presence that is no longer tracked, or a lease that was renewed after the call began, does not count.
+        var count = results.Count(result => result is { Status: not (TrackStatus.NotTracked or TrackStatus.AlreadyTracked) });
+        var silent = all.Where((_, index) => results[index] is null).Select(presence => presence.Node);
+        return new HoldersResult(count, [.. silent.DistinctBy(node => node.Address)]);
     }
 
-    /// <summary>Ends the matching presences that this node lists, and those whose track calls have just returned on its peers.</summary>
-    /// <param name="topic">Null if the removal concerns all topics.</param>
-    /// <param name="user">A user whose connections every node closes, also those without a presence.</param>
-    public async Task<HoldersResult> RemoveAsync(HolderCall call, string? topic, Func<IEnumerable<Presence>> find, string? user)
-    {
-        var removal = new RemovalSteps(_steps, call, topic, find);
-        var live = runtime.Directory.LiveNodeEffects.Select(up => up.Node.Node).Append(runtime.Directory.Self);
-        var kicks = (user is null ? [] : live).ToLookup(removal.WaitsFor, node => UserConnections.ToDisconnect(node, user!));
-        if (kicks[false].Any())
-            runtime.Background.Observe("kick", SendToHoldersAsync(call.Action, kicks[false], call.Text, CancellationToken.None));
-
-        // A large request is split into several messages. The kick by user id must be in the first, before the client can reconnect.
-        var listed = RunAsync(removal.EndListed(first: kicks[true]), CancellationToken.None);
-        await Task.WhenAll(listed, RunAsync(removal.EndUnlisted(), CancellationToken.None)).ConfigureAwait(false);
-        return ResultOf(removal.Outcome);
-    }
-
-    private static HoldersResult ResultOf((int Count, List<NodeId> Unanswered) outcome) => new(outcome.Count, [.. outcome.Unanswered]);
-
-    private static LimitExceededException TooManyPendingRequests(int max) =>
+    public static LimitExceededException TooManyPendingRequests(int max) =>
         new("lease-requests", $"more than {max} at one time", $"at most {max} waiting for other nodes", LimitExceededException.CallLater)
         {
             IsTemporary = true,
@@ -112,7 +104,7 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
     }
 
     // Does not fail if the node stops, because the call may have nothing left to end.
-    private async Task CatchUpAsync(WriteStep.CatchUp step, CancellationToken cancellationToken)
+    public async Task CatchUpAsync(WriteStep.CatchUp step, CancellationToken cancellationToken)
     {
         var completed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var stopRegistration = runtime.WhenTerminated(_ => completed.TrySetResult());

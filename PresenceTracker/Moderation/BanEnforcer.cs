@@ -9,22 +9,9 @@ namespace PresenceTracker.Moderation;
 /// <summary>Disconnects this node's users when a ban begins or changes. Every node does so, because it may learn of a ban late.</summary>
 internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger log)
 {
-    public Task RunAsync()
-    {
-        // This runs again after a failure.
-        runtime.Events.UserRemoved -= OnUserRemoved;
-        runtime.Events.UserRemoved += OnUserRemoved;
-        return Task.WhenAll(EnforceLoadedAsync(), EnforceChangesAsync());
-    }
+    public Task RunAsync() => Task.WhenAll(EnforceLoadedAsync(), EnforceChangesAsync());
 
-    // A presence of a lost node is "held": other nodes keep listing it for a grace period (LeaveGrace). A node that has started since does
-    // not know it, so a kick from there names only the user and not that presence. This node must therefore remove its own copy.
-    private void OnUserRemoved(string key, string reason)
-    {
-        var held = tracker.GetAllByKey(key).Where(presence => !runtime.Directory.IsLive(presence.Node));
-        runtime.Background.Observe("held-presence-removal", RemoveHeldAsync(held, reason));
-    }
-
+    // A presence of a lost node is "held": other nodes keep listing it for a grace period (LeaveGrace).
     private Task RemoveHeldAsync(IEnumerable<Presence> presences, string reason)
     {
         var ids = presences.Where(presence => presence.LeaveGrace > TimeSpan.Zero).Select(presence => presence.Id);

@@ -1,3 +1,4 @@
+using PresenceTracker.Protocol.Removals;
 using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Reading;
@@ -69,6 +70,18 @@ internal sealed class ShardViewPair(ShardView visible)
         foreach (var presences in ListsOf(topic, key))
             found.AddRange(owner is null ? presences : presences.OwnedBy(owner));
         return found;
+    }
+
+    /// <summary>Returns the visible and invisible presences that match. Without a topic or a key, this scans the shard.</summary>
+    public IEnumerable<Presence> Find(RemovalFilter filter)
+    {
+        var candidates = filter switch
+        {
+            { Key: { } key } => GetByKey(filter.Topic, key, filter.Owner),
+            { Topic: { } topic } => visible.Topic(topic).Concat(Invisible.Topic(topic)),
+            _ => visible.Topics.Concat(Invisible.Topics).SelectMany(topic => topic),
+        };
+        return candidates.Where(filter.Matches);
     }
 
     private static void AddLists(List<KeyPresences> found, ShardView view, string? topic, string key)

@@ -3,7 +3,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Leases;
+using PresenceTracker.Protocol.Removals;
 using PresenceTracker.Protocol.Replication;
+using PresenceTracker.Protocol.Time;
 
 namespace PresenceTracker.Subscriptions;
 
@@ -15,6 +17,9 @@ internal sealed class NodeEvents
     public event Action<string, string>? ConnectionRemoved;
 
     public event Action<string, string>? UserRemoved;
+
+    /// <summary>Like <see cref="UserRemoved"/>, but with the time before which a connection must have begun; null for any.</summary>
+    public event Action<string, (string Reason, LeaseStamp? Cutoff)>? UserKicked;
 
     public event Action<string>? ReauthorizationRequested;
 
@@ -75,13 +80,31 @@ internal sealed class NodeEvents
         }
     }
 
+    /// <summary>Raises the events for a removal that disconnects, in the same order.</summary>
+    public void RemoveConnections(RemovalApplied applied)
+    {
+        var reason = applied.Record.Reason;
+        if (applied.Record.KickedUser is { } userId)
+        {
+            Raise(UserKicked, nameof(UserKicked), userId, (reason, applied.Cutoff));
+            if (applied.ClosesAllConnections)
+                Raise(UserRemoved, nameof(UserRemoved), userId, reason);
+        }
+
+        RemoveConnections(new HolderCall(HolderAction.Disconnect, applied.Ended, reason));
+    }
+
     public void RaisePresencesRemoved(HolderCall call)
     {
         foreach (var id in call.Ids.Where(id => Owner.ConnectionOwner.IsId(id.Owner)))
             ConnectionPresenceRemoved?.Invoke(Owner.ConnectionOwner.Of(id.Owner).ConnectionId, id, call.Text);
     }
 
-    public void RemoveUser(string userId, string reason) => Raise(UserRemoved, nameof(UserRemoved), userId, reason);
+    public void RemoveUser(string userId, string reason)
+    {
+        Raise(UserKicked, nameof(UserKicked), userId, (reason, null));
+        Raise(UserRemoved, nameof(UserRemoved), userId, reason);
+    }
 
     public void RaiseBanLoaded(string key, PresenceBan ban) => Raise(BanLoaded, nameof(BanLoaded), key, ban);
 

@@ -5,6 +5,7 @@ using Akka.Serialization;
 using Google.Protobuf;
 using PresenceTracker.AkkaCluster;
 using PresenceTracker.Protocol.Handovers;
+using PresenceTracker.Protocol.Removals;
 
 namespace PresenceTracker.Wire;
 
@@ -26,6 +27,7 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
         .. MembershipCodec.Kinds,
         .. LeaseCodec.Kinds,
         .. HandoverCodec.Kinds,
+        .. RemovalCodec.Kinds,
         .. OverlayCodec.Kinds,
         .. BroadcastCodec.Kinds,
         .. DeliveryCodec.Kinds,
@@ -134,6 +136,7 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
             GossipEnvelope gossip => SenderCodec.Prepend(gossip.From, GossipCodec.Encode(gossip), gossip.AcceptsBriefEncoding),
             MembershipEnvelope membership => MembershipCodec.Encode(membership),
             LeaseEnvelope(var from, HandoverMessage message) => SenderCodec.Prepend(from, HandoverCodec.Encode(message)),
+            LeaseEnvelope(var from, RemovalMessage message) => SenderCodec.Prepend(from, RemovalCodec.Encode(message)),
             LeaseEnvelope(var from, var message) => SenderCodec.Prepend(from, LeaseCodec.Encode(message)),
             OverlayEnvelope(var from, var message) => SenderCodec.Prepend(from, OverlayCodec.Encode(message, from)),
             BroadcastEnvelope(var from, var message) => SenderCodec.Prepend(from, BroadcastCodec.Encode(message, from)),

@@ -115,6 +115,7 @@ public sealed class PresenceSerializerTests : IDisposable
                 typeof(MembershipMessage),
                 typeof(LeaseMessage),
                 typeof(HandoverMessage),
+                typeof(PresenceTracker.Protocol.Removals.RemovalMessage),
                 typeof(OverlayMessage),
                 typeof(BroadcastMessage),
                 typeof(DeliveryMessage),

@@ -3,6 +3,7 @@ using PresenceTracker.AkkaCluster;
 using PresenceTracker.Protocol.Bans;
 using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.LastSeen;
+using PresenceTracker.Protocol.Removals;
 using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Tests.Library.Wire;
@@ -230,6 +231,15 @@ internal static class WireGen
             IsInvisible = call.IsInvisible == true,
         };
 
+    private static readonly Gen<RemovalCall> AnyRemovalCall =
+        from id in AnyPresenceId
+        from names in Gen.Int[1, 7]
+        from flags in Gen.Bool.Array[2]
+        from reason in Text(WireLimits.RemovalTextBytesMax)
+        from began in Stamp
+        let filter = new RemovalFilter((names & 1) == 0 ? null : id.Topic, (names & 2) == 0 ? null : id.Key, names < 4 ? null : id.Owner)
+        select new RemovalCall(filter, flags[0], reason, began) { IsAwaited = flags[1] };
+
     public static readonly Gen<LeaseEnvelope> Leases = Gen.Select(
         Node,
         Gen.OneOf(
@@ -242,6 +252,10 @@ internal static class WireGen
                     (token, replica, context, clock, stops) =>
                         (LeaseMessage)new HandoverMessage.OfferAnswer(token, replica, context, clock, stops)
                 ),
+            Gen.Select(Gen.ULong[1, long.MaxValue], AnyRemovalCall.Array[0, 12], Stamp)
+                .Select((first, records, clock) => (LeaseMessage)new RemovalMessage.RemovalRequest(first, [.. records], clock)),
+            Gen.Select(Gen.ULong[1, long.MaxValue], Gen.Int[0, int.MaxValue].Array[0, RemovalMessage.RecordsMax], Stamp)
+                .Select((first, counts, clock) => (LeaseMessage)new RemovalMessage.RemovalAnswer(first, [.. counts], clock)),
             AnyReplica.Select(replica => (LeaseMessage)new HandoverMessage.ProgressRequest(replica)),
             Gen.Select(AnyReplica, Number).Select((replica, context) => (LeaseMessage)new HandoverMessage.Progress(replica, context)),
             Gen.Select(Number, Call.Array[0, 12], Stamp)

@@ -19,7 +19,8 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
             options ?? new ReplicationOptions(),
             new ReplicaId(Self, 0, epoch),
             before ?? PublishedState.Empty,
-            Clock
+            Clock,
+            new(startedAt: default)
         );
         StartEffects = Feed(new ReplicationInput.Started());
     }

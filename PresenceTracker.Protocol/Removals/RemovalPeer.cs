@@ -1,0 +1,35 @@
+using PresenceTracker.Protocol.Membership;
+
+namespace PresenceTracker.Protocol.Removals;
+
+/// <summary>What <see cref="RemovalsPart"/> knows about another process, until membership removes it.</summary>
+internal sealed class RemovalPeer(NodeRecord record)
+{
+    private const uint FirstReleaseWithRecords = 14;
+
+    public NodeId Node { get; set; } = record.Node;
+
+    public bool IsDown { get; set; }
+
+    public bool ReadsRecords { get; } = Reads(record);
+
+    /// <summary>The id under which a removal has marked it as unresponsive; null if it has answered since.</summary>
+    public NodeId? SilentAs { get; set; }
+
+    /// <summary>The number of this node's last removal that the peer has applied.</summary>
+    public ulong Acknowledged { get; set; }
+
+    /// <summary>Identifies the retry timer of the request in flight; null if there is none.</summary>
+    public ulong? InFlight { get; set; }
+
+    /// <summary>The number of the peer's last removal that this node has applied, or is applying.</summary>
+    public ulong Received { get; set; }
+
+    public bool IsBeingServed { get; set; }
+
+    /// <summary>Supplies the counts for a repeated request.</summary>
+    public RemovalMessage.RemovalAnswer? LastAnswer { get; set; }
+
+    /// <summary>False for a node of 0.13, which must be sent the ids of its presences instead.</summary>
+    public static bool Reads(NodeRecord record) => record.Release >= FirstReleaseWithRecords;
+}

@@ -1,0 +1,82 @@
+using PresenceTracker.Protocol.Leases;
+using PresenceTracker.Protocol.Node;
+
+namespace PresenceTracker.Protocol.Removals;
+
+/// <summary>Applies the removals of all nodes to this one, each once.</summary>
+/// <param name="answerWait">How long a caller waits for a node.</param>
+internal sealed class RemovalReceiver(LeaseClock clock, RememberedRemovals remembered, TimeSpan answerWait)
+{
+    /// <summary>0 until the shards have started.</summary>
+    public int ShardCount { get; set; }
+
+    public void ApplyOwn(RemovalCall record, Action<IEnumerable<(Presence Presence, RemovalFate Fate)>> completed, IPartContext context) =>
+        Apply(from: null, [new DueRemoval(record, record.Began, IsPrompt: true)], found => completed(found[0]), context);
+
+    public void Serve(RemovalPeer peer, RemovalMessage.RemovalRequest request, IPartContext context)
+    {
+        // The peer sends the rest again when it has the pending answer.
+        if (peer.IsBeingServed)
+            return;
+
+        var (first, records, _) = request;
+        var repeated = peer.Received < first ? 0 : (int)Math.Min(peer.Received - first + 1, (ulong)records.Length);
+        var arrival = clock.Next();
+        var fresh = records.Skip(repeated).Select(record => Due(record, arrival)).ToList();
+        (peer.IsBeingServed, peer.Received) = (true, Math.Max(peer.Received, first + (ulong)records.Length - 1));
+        Apply(peer.Node, fresh, Answer, context);
+
+        void Answer(ILookup<int, (Presence Presence, RemovalFate Fate)> found)
+        {
+            var counts = records.Select(
+                (_, index) =>
+                    index < repeated
+                        ? EarlierCount(first + (ulong)index)
+                        : found[index - repeated].Count(one => one.Fate == RemovalFate.Ended)
+            );
+            var answer = new RemovalMessage.RemovalAnswer(first, [.. counts], clock.Next());
+            (peer.IsBeingServed, peer.LastAnswer) = (false, fresh.Count > 0 ? answer : peer.LastAnswer);
+            clock.Share();
+            context.Execute(new LeaseEffect.SendMessage(peer.Node, answer));
+        }
+
+        int EarlierCount(ulong number) =>
+            peer.LastAnswer is var (from, counts, _) && number >= from && number - from < (ulong)counts.Length
+                ? counts[(int)(number - from)]
+                : 0;
+    }
+
+    // While the caller waits, a removal counts from its arrival, as a lease call does, so that no clock error spares an earlier track.
+    private DueRemoval Due(RemovalCall record, LeaseStamp arrival) =>
+        new(
+            record,
+            LeaseStamp.Min(arrival, record.IsAwaited ? record.Began + LeaseClock.CallDelayMax : record.Began),
+            IsPrompt: record.IsAwaited && arrival - record.Began <= answerWait
+        );
+
+    private void Apply(
+        NodeId? from,
+        List<DueRemoval> removals,
+        Action<ILookup<int, (Presence Presence, RemovalFate Fate)>> completed,
+        IPartContext context
+    )
+    {
+        removals.ForEach(due => remembered.Add(due.Record.Filter, due.Cutoff, context.Now));
+        new RemovalBatch(removals, OnApplied).Start(ShardCount, context);
+
+        // Connections close only after all shards are done. Otherwise each would be notified of its own leave.
+        void OnApplied(ILookup<int, (Presence Presence, RemovalFate Fate)> found)
+        {
+            foreach (var (index, (record, cutoff, isPrompt)) in removals.Index())
+            {
+                var ended = found[index].Where(one => one.Fate == RemovalFate.Ended).Select(one => one.Presence.Id).ToImmutableArray();
+                var hasReconnected = !isPrompt && found[index].Any(one => one is { Fate: RemovalFate.Later, Presence.Term: 0 });
+                var couldBeConnected = isPrompt || cutoff > remembered.StartedAt;
+                if (!ended.IsEmpty || (record.KickedUser is not null && couldBeConnected))
+                    context.Execute(new RemovalApplied(from, record, cutoff, ended, couldBeConnected && !hasReconnected));
+            }
+
+            completed(found);
+        }
+    }
+}

@@ -1,0 +1,175 @@
+using PresenceTracker.Protocol.Leases;
+using PresenceTracker.Protocol.Node;
+
+namespace PresenceTracker.Protocol.Removals;
+
+/// <summary>Sends the removals of this node's callers to each peer in order, one message at a time, and answers the callers.</summary>
+internal sealed class RemovalSender(
+    SortedDictionary<ulong, RemovalPeer> peers,
+    RemovalReceiver receiver,
+    UnresponsivePeers unresponsive,
+    LeaseClock clock,
+    LeaseOptions options
+)
+{
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan SilentRetryInterval = TimeSpan.FromSeconds(1);
+
+    private readonly RemovalLog _log = new(RemovalsPart.RecordsMax, RemovalsPart.KeptFor);
+    private readonly SortedDictionary<ulong, WaitingCall> _calls = [];
+    private readonly TokenSource _tokens = new();
+
+    public void Begin(RemovalInput.Requested request, IPartContext context)
+    {
+        var now = context.Now;
+        _log.ForgetExpired(now);
+        if (_log.IsFull && _calls.GetValueOrDefault(_log.First)?.Awaited.Count > 0)
+        {
+            request.Completed(null);
+            return;
+        }
+
+        if (_log.IsFull && peers.Values.Any(peer => peer.ReadsRecords && peer.Acknowledged < _log.First))
+            context.Execute(new LeaseEffect.ReportLeaseEndsDropped(1));
+
+        var number = _log.Add(request.Record, now);
+        var call = _calls[number] = new WaitingCall(request, now, clock.Next());
+        call.Awaited.AddRange(peers.Values.Where(peer => peer.ReadsRecords && !unresponsive.IsUnreachable(peer.Node)));
+        foreach (var peer in peers.Values.Where(peer => peer.InFlight is null))
+            Send(peer, context);
+        if (peers.Count > 0)
+            context.Schedule(new RemovalInput.WaitOver(number), options.AnswerWait);
+        receiver.ApplyOwn(request.Record, OnAppliedHere, context);
+
+        void OnAppliedHere(IEnumerable<(Presence Presence, RemovalFate Fate)> found)
+        {
+            call.Count += found.Count(one => one.Fate == RemovalFate.Ended);
+            call.OfOthers = [.. found.Where(one => one.Fate is RemovalFate.Elsewhere or RemovalFate.Unlisted)];
+
+            // The holder of a listed presence can change the result, so it is waited for even if it is suspect or silent.
+            var holders = call.OfOthers.Select(one => PeerOf(one.Presence)).OfType<RemovalPeer>().Except(call.Awaited).ToList();
+            if (!call.HasTimedOut)
+                call.Awaited.AddRange(holders.Where(peer => peer is { ReadsRecords: true, IsDown: false } && peer.Acknowledged < number));
+            CompleteIfDone(number, context);
+        }
+    }
+
+    /// <summary>Sends the oldest removals that the peer lacks, if there are any.</summary>
+    public void Send(RemovalPeer peer, IPartContext context)
+    {
+        peer.InFlight = null;
+        _log.ForgetExpired(context.Now);
+        if (!peer.ReadsRecords || peer.IsDown || _log.After(peer.Acknowledged, options.MessageBytesMax) is not [_, ..] due)
+        {
+            // No answer will come that could clear the mark.
+            ClearSilence(peer);
+            return;
+        }
+
+        var records = due.Select(one =>
+            one.Record with
+            {
+                IsAwaited = _calls.GetValueOrDefault(one.Number)?.Awaited.Contains(peer) == true,
+            }
+        );
+        clock.Share();
+        context.Execute(
+            new LeaseEffect.SendMessage(peer.Node, new RemovalMessage.RemovalRequest(due[0].Number, [.. records], clock.Next()))
+        );
+        peer.InFlight = _tokens.Next();
+        context.Schedule(new RemovalInput.RetryDue(peer, peer.InFlight.Value), peer.SilentAs is null ? RetryInterval : SilentRetryInterval);
+    }
+
+    public void OnAnswer(RemovalPeer peer, RemovalMessage.RemovalAnswer answer, IPartContext context)
+    {
+        var (first, last) = (Math.Max(answer.First, peer.Acknowledged + 1), answer.First + (ulong)answer.Counts.Length - 1);
+        if (last > _log.Last)
+        {
+            context.Execute(new LeaseEffect.ReportViolation(LeaseViolation.MalformedAnswer, peer.Node));
+            return;
+        }
+
+        if (last < first)
+            return;
+
+        peer.Acknowledged = last;
+        ClearSilence(peer);
+        Send(peer, context);
+        for (var number = first; number <= last; number++)
+        {
+            if (!_calls.TryGetValue(number, out var call))
+                continue;
+
+            call.Count += answer.Counts[(int)(number - answer.First)];
+            call.Awaited.Remove(peer);
+            CompleteIfDone(number, context);
+        }
+    }
+
+    public void OnWaitOver(ulong number, IPartContext context)
+    {
+        if (!_calls.TryGetValue(number, out var call))
+            return;
+
+        call.HasTimedOut = true;
+        foreach (var peer in call.Awaited.Where(peer => peer.InFlight is not null))
+        {
+            ClearSilence(peer);
+            unresponsive.Add(peer.SilentAs = peer.Node);
+        }
+
+        call.Awaited.Clear();
+        CompleteIfDone(number, context);
+    }
+
+    public void OnRemoved(RemovalPeer peer, IPartContext context)
+    {
+        peer.InFlight = null;
+        ClearSilence(peer);
+        foreach (var number in _calls.Keys.ToList().Where(number => _calls[number].Awaited.Remove(peer)))
+            CompleteIfDone(number, context);
+    }
+
+    private void ClearSilence(RemovalPeer peer)
+    {
+        if (peer.SilentAs is { } node)
+            unresponsive.Remove(node);
+        peer.SilentAs = null;
+    }
+
+    private RemovalPeer? PeerOf(Presence presence) => peers.GetValueOrDefault(presence.Node.Incarnation.ProcessId);
+
+    private void CompleteIfDone(ulong number, IPartContext context)
+    {
+        if (_calls[number] is not { Awaited: [], OfOthers: { } ofOthers } call)
+            return;
+
+        _calls.Remove(number);
+        var count = call.Count + ofOthers.Count(one => one.Fate == RemovalFate.Unlisted && !(PeerOf(one.Presence)?.Acknowledged >= number));
+        var (record, completed) = call.Request;
+
+        // The clock has stepped during the call, so it was behind a peer's, and that peer has taken the removal for older than it is.
+        if (clock.Next() - call.ArrivalStamp - (context.Now - call.ArrivedAt) is var step && step > LeaseClock.CallDelayMax)
+        {
+            var again = record with { Began = record.Began + step };
+            Begin(new(again, outcome => completed(outcome is null ? null : outcome with { Count = outcome.Count + count })), context);
+            return;
+        }
+
+        var lacking = peers.Values.Where(peer => peer.ReadsRecords ? peer.Acknowledged < number : peer.IsDown).ToList();
+        var isStillListed = ofOthers.Exists(one => one.Fate == RemovalFate.Elsewhere && lacking.Contains(PeerOf(one.Presence)!));
+        completed(new RemovalOutcome(count, [.. lacking.Select(peer => peer.Node).Order()], isStillListed));
+    }
+
+    private sealed record WaitingCall(RemovalInput.Requested Request, MonotonicTime ArrivedAt, LeaseStamp ArrivalStamp)
+    {
+        public List<RemovalPeer> Awaited { get; } = [];
+
+        public bool HasTimedOut { get; set; }
+
+        public int Count { get; set; }
+
+        /// <summary>The other nodes' matching presences that this node has listed; null until its shards are done.</summary>
+        public List<(Presence Presence, RemovalFate Fate)>? OfOthers { get; set; }
+    }
+}

@@ -1,0 +1,34 @@
+using System.Text;
+using PresenceTracker.Actors;
+using PresenceTracker.Protocol.Node;
+using PresenceTracker.Protocol.Removals;
+
+namespace PresenceTracker.Leases;
+
+/// <summary>Passes callers' removals by key or owner, and their kicks, to <see cref="RemovalsPart"/>. Thread-safe.</summary>
+internal sealed class RemovalRequests(NodeRuntime runtime, LeaseForwarding forwarding)
+{
+    private readonly OlderPeerRemovals _olderPeers = new(runtime, forwarding);
+
+    public async Task<RemovalOutcome> RemoveAsync(RemovalFilter filter, bool disconnect, string reason)
+    {
+        // No presence has such a name, and the peers could not decode it.
+        var (topic, key, owner) = filter;
+        if (!Fits(topic, WireLimits.TopicBytesMax) || !Fits(key, WireLimits.KeyBytesMax) || !Fits(owner, WireLimits.OwnerBytesMax))
+            return RemovalOutcome.None;
+
+        var record = new RemovalCall(filter, disconnect, reason, runtime.LeaseClock.Next());
+        var outcomes = await Task.WhenAll(SendAsync(record), _olderPeers.RemoveAsync(record)).ConfigureAwait(false);
+        return RemovalOutcome.Sum(outcomes);
+    }
+
+    private static bool Fits(string? name, int bytesMax) => name is null || (name != "" && Encoding.UTF8.GetByteCount(name) <= bytesMax);
+
+    private async Task<RemovalOutcome> SendAsync(RemovalCall record)
+    {
+        var completed = new TaskCompletionSource<RemovalOutcome?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var stopRegistration = runtime.WhenTerminated(fault => completed.TrySetException(fault));
+        runtime.TellUnlessTerminated(Part.Leases, new RemovalInput.Requested(record, outcome => completed.TrySetResult(outcome)));
+        return await completed.Task.ConfigureAwait(false) ?? throw LeaseForwarding.TooManyPendingRequests(RemovalsPart.RecordsMax);
+    }
+}

@@ -1,0 +1,81 @@
+using Google.Protobuf;
+using PresenceTracker.Protocol.Removals;
+using static PresenceTracker.Protocol.Removals.RemovalMessage;
+
+namespace PresenceTracker.Wire;
+
+/// <summary>Encodes and decodes the records of removals and kicks, and their acknowledgements.</summary>
+internal static class RemovalCodec
+{
+    public static MessageKind[] Kinds => [LeaseCodec.Kind("ld", DecodeRequest), LeaseCodec.Kind("lk", DecodeAnswer)];
+
+    public static IMessage Encode(RemovalMessage message) =>
+        message switch
+        {
+            RemovalRequest request => new Schema.RemovalRequest
+            {
+                First = request.First,
+                Records = { request.Records.Select(Encode) },
+                Clock = (ulong)request.Clock.Ticks,
+            },
+            RemovalAnswer answer => new Schema.RemovalAnswer
+            {
+                First = answer.First,
+                Results = { answer.Counts.Select(count => new Schema.RemovalResult { Count = (uint)count }) },
+                Clock = (ulong)answer.Clock.Ticks,
+            },
+            var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
+        };
+
+    private static Schema.RemovalCall Encode(RemovalCall record) =>
+        new()
+        {
+            Topic = record.Filter.Topic ?? "",
+            Key = record.Filter.Key ?? "",
+            Owner = record.Filter.Owner ?? "",
+            Disconnects = record.Disconnects,
+            Reason = record.Reason,
+            Began = (ulong)record.Began.Ticks,
+            IsAwaited = record.IsAwaited,
+        };
+
+    private static RemovalRequest DecodeRequest(in FieldIndex fields) =>
+        new(
+            CheckNumber(fields.Number(Schema.RemovalRequest.FirstFieldNumber)),
+            fields.All(Schema.RemovalRequest.RecordsFieldNumber, RecordsMax, DecodeRecord),
+            LeaseCodec.DecodeStamp(fields.Number(Schema.RemovalRequest.ClockFieldNumber))
+        );
+
+    private static RemovalAnswer DecodeAnswer(in FieldIndex fields) =>
+        new(
+            CheckNumber(fields.Number(Schema.RemovalAnswer.FirstFieldNumber)),
+            fields.All(Schema.RemovalAnswer.ResultsFieldNumber, RecordsMax, DecodeCount),
+            LeaseCodec.DecodeStamp(fields.Number(Schema.RemovalAnswer.ClockFieldNumber))
+        );
+
+    private static int DecodeCount(in FieldIndex fields) =>
+        fields.Number(Schema.RemovalResult.CountFieldNumber, 0, int.MaxValue, "the count of a removal");
+
+    private static RemovalCall DecodeRecord(in FieldIndex fields)
+    {
+        var filter = new RemovalFilter(
+            NameOrAny(fields.Text(Schema.RemovalCall.TopicFieldNumber, WireLimits.TopicBytesMax, "a topic")),
+            NameOrAny(fields.Text(Schema.RemovalCall.KeyFieldNumber, WireLimits.KeyBytesMax, "a key")),
+            NameOrAny(fields.Text(Schema.RemovalCall.OwnerFieldNumber, WireLimits.OwnerBytesMax, "an owner"))
+        );
+        return new RemovalCall(
+            filter != default ? filter : throw new WireFormatException("a removal without a topic, a key or an owner"),
+            fields.Flag(Schema.RemovalCall.DisconnectsFieldNumber),
+            fields.Text(Schema.RemovalCall.ReasonFieldNumber, WireLimits.RemovalTextBytesMax, "the reason of a removal"),
+            LeaseCodec.DecodeStamp(fields.Number(Schema.RemovalCall.BeganFieldNumber))
+        )
+        {
+            IsAwaited = fields.Flag(Schema.RemovalCall.IsAwaitedFieldNumber),
+        };
+    }
+
+    private static string? NameOrAny(string text) => text.Length > 0 ? text : null;
+
+    private static ulong CheckNumber(ulong number) =>
+        number is > 0 and <= long.MaxValue ? number : throw new WireFormatException("the number of a removal is out of range");
+}
