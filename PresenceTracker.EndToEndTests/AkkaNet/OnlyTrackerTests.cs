@@ -1,5 +1,3 @@
-using Akka.Configuration;
-
 namespace PresenceTracker.EndToEndTests.AkkaNet;
 
 public sealed class OnlyTrackerTests

@@ -1,5 +1,3 @@
-using System.Net.Http.Json;
-
 namespace PresenceTracker.EndToEndTests.Platforms;
 
 /// <summary>The Host's Windows build on the Windows runtime, under Wine.</summary>
