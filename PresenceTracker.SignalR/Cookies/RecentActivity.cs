@@ -1,6 +1,9 @@
 namespace PresenceTracker.SignalR.Cookies;
 
-/// <summary>What this node knows about earlier requests with cookies. Forgets the oldest entries. Thread-safe.</summary>
+/// <summary>
+/// What this node remembers of earlier requests, to decide whether a later one may renew its cookie, and from which origin it may use it.
+/// Forgets the oldest entries. Thread-safe.
+/// </summary>
 internal sealed class RecentActivity
 {
     private const int Capacity = 8_000;
@@ -32,6 +35,10 @@ internal sealed class RecentActivity
     /// <summary>Whether a response has renewed or deleted this cookie.</summary>
     public bool IsReplaced(CookieId cookie) => _replaced.Get(cookie);
 
+    /// <summary>
+    /// Records a meta update. A new meta is user activity, which renews a sliding cookie. A client's automatic retry of a rejected update
+    /// is not, or an idle tab would stay signed in. Only hashes are kept, to bound the memory; a collision misjudges one update.
+    /// </summary>
     /// <returns>False if the update equals the previous one of that connection and topic.</returns>
     public bool TryNoteUpdate(string? connection, string topic, ReadOnlySpan<byte> update)
     {
