@@ -3,5 +3,4 @@ namespace PresenceTracker.Protocol;
 /// <summary>
 /// Marks a public type that the components of a node (its parts) accept as a message. A part's actor drops other public types.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IPartMessage;
+internal interface IPartMessage;

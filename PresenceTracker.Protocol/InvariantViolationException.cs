@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol;
 /// Thrown when PresenceTracker detects an internal bug. No code handles it: the shard that throws it restarts, because its state can no
 /// longer be trusted.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class InvariantViolationException(string message) : Exception(message)
+internal sealed class InvariantViolationException(string message) : Exception(message)
 {
     internal static InvariantViolationException UnknownMessage(object receiver, object message) =>
         new($"{receiver.GetType().Name} received a message that it does not handle: {message.GetType()}.");

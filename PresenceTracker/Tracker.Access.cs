@@ -9,7 +9,7 @@ public sealed partial class Tracker
     /// Raised on every node with the user's id when <see cref="ReauthorizeAsync"/> is called on any node. The built-in hub, socket and HTTP
     /// endpoints handle it. Handle it yourself if you serve connections of your own. Raised on a thread pool thread.
     /// </summary>
-    public event Action<string> ReauthorizationRequested
+    internal event Action<string> ReauthorizationRequested
     {
         add => _runtime.Events.ReauthorizationRequested += value;
         remove => _runtime.Events.ReauthorizationRequested -= value;

@@ -27,7 +27,7 @@ public sealed partial class Tracker
         : "The node is joining its cluster, or catching up with it.";
 
     /// <summary>Whether this node has a store and cannot use it at the moment. Presences are not affected.</summary>
-    public bool IsStoreFailing => _runtime.StoreHealth.IsFailing;
+    internal bool IsStoreFailing => _runtime.StoreHealth.IsFailing;
 
     /// <summary>Whether <see cref="PresenceTrackerOptions.WaitForPeers"/> keeps this node unready, which can last indefinitely.</summary>
     internal bool IsWaitingForPeers => _runtime.PeerWait.IsWaiting && !Lifecycle.Synced.IsCompleted;

@@ -87,7 +87,7 @@ public sealed partial class Tracker
     public bool HasFailed => Lifecycle.HasFailed;
 
     /// <summary>The settings of this node, such as its limits, cluster name and seeds.</summary>
-    public PresenceSettings Settings => _runtime.Settings;
+    internal PresenceSettings Settings => _runtime.Settings;
 
     /// <summary>The id of this node.</summary>
     public NodeId Self => _runtime.Directory.Self;

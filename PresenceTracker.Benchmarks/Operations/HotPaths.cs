@@ -43,7 +43,7 @@ public class HotPaths
         }
 
         _batch = _writer.CompleteBatch();
-        _delta = Extract().Single();
+        _delta = _writer.OwnOperationsAfter(0).Single();
         _bytes = Encode();
         for (var node = 0; node < Replicas; node++)
         {
@@ -55,7 +55,7 @@ public class HotPaths
 
     /// <summary>Merges the delta into a new, empty set.</summary>
     [Benchmark]
-    public ChangeBatch Merge()
+    public object Merge()
     {
         var reader = new PresenceSet(ReaderReplica, Options);
         reader.Replicas.NodeUp(new NodeRecord(WriterReplica.Node, 0, []));
@@ -64,14 +64,14 @@ public class HotPaths
     }
 
     [Benchmark]
-    public ImmutableArray<ReplicaChanges> Extract() => _writer.OwnOperationsAfter(0);
+    public int Extract() => _writer.OwnOperationsAfter(0).Length;
 
     // Encode a copy, because each delta instance caches its encoding.
     [Benchmark]
     public ByteString Encode() => ChangesCodec.Encode(_delta with { }, isBrief: true);
 
     [Benchmark]
-    public ReplicaChanges Decode() => ChangesCodec.Decode(_bytes.Span, WriterReplica);
+    public object Decode() => ChangesCodec.Decode(_bytes.Span, WriterReplica);
 
     /// <summary>The hashes of all buckets of 1,000 replicas.</summary>
     [Benchmark]

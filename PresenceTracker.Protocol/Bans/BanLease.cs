@@ -17,8 +17,7 @@ namespace PresenceTracker.Protocol.Bans;
 ///   the expiry of the last one in <c>UnstampedUntil</c>. A lease with that expiry is already merged, and any other is usually a new ban.
 /// - A lease that an application ends is an unban.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
+internal sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
 {
     public const string Topic = "presence:bans";
 

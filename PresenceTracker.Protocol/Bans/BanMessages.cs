@@ -6,8 +6,7 @@ namespace PresenceTracker.Protocol.Bans;
 /// </summary>
 /// <param name="until">When the ban ends, in UTC ticks; 0 for an unban.</param>
 /// <param name="listed">The key's entries in the topic that lists bans as presences. They may be newer than the ban table.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class BanRequest(BanKey key, long until, string reason, KeyPresences listed) : IPartMessage
+internal abstract class BanRequest(BanKey key, long until, string reason, KeyPresences listed) : IPartMessage
 {
     public BanKey Key { get; } = key;
 
@@ -28,16 +27,13 @@ public abstract class BanRequest(BanKey key, long until, string reason, KeyPrese
 
 /// <summary>The effect that passes a changed row of the table (the latest ban or unban of one key and topic) to readers.</summary>
 /// <param name="Value"><see cref="BanValue.None"/> if the row was removed.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BanPublished(BanKey Key, BanValue Value);
+internal sealed record BanPublished(BanKey Key, BanValue Value);
 
 /// <summary>The effect that counts, in a metric, a ban for which the table has no room.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BanRejected;
+internal sealed record BanRejected;
 
 /// <summary>An input from the node's store, the database in which bans survive a restart.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record BanStoreInput : IPartMessage
+internal abstract record BanStoreInput : IPartMessage
 {
     private BanStoreInput() { }
 
@@ -49,5 +45,4 @@ public abstract record BanStoreInput : IPartMessage
 }
 
 /// <summary>The effect that ends the initial load of bans. The node can then disconnect banned users and become ready.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BansLoaded;
+internal sealed record BansLoaded;

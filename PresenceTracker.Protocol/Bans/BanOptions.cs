@@ -3,8 +3,7 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.Bans;
 
 /// <summary>The limits of the ban table.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BanOptions
+internal sealed record BanOptions
 {
     /// <summary>The memory for bans in force, beyond which this node rejects new bans. Default 32 MiB: about 100,000 bans.</summary>
     public int BytesMax { get; init; } = 32 * 1024 * 1024;

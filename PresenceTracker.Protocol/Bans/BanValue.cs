@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Bans;
 
 /// <summary>Identifies the register that holds the latest ban or unban of a key in a topic.</summary>
 /// <param name="Topic">Null for all topics.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct BanKey(string Key, string? Topic) : IComparable<BanKey>
+internal readonly record struct BanKey(string Key, string? Topic) : IComparable<BanKey>
 {
     public int CompareTo(BanKey other) =>
         string.CompareOrdinal(Key, other.Key) is var byKey and not 0 ? byKey : string.CompareOrdinal(Topic, other.Topic);
@@ -19,8 +18,7 @@ public readonly record struct BanKey(string Key, string? Topic) : IComparable<Ba
 /// A ban that an application tracks in the bans topic has no stamp. This is the expiry of the last such ban in the register, or 0 if there
 /// was none. It distinguishes a stale copy of that ban from a new one. See <see cref="BanLease"/>.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BanValue(long Stamp, long Until, string Reason, long KeepUntil, long UnstampedUntil)
+internal sealed record BanValue(long Stamp, long Until, string Reason, long KeepUntil, long UnstampedUntil)
 {
     /// <summary>The value of a register that was never written.</summary>
     public static BanValue None { get; } = new(0, 0, "", 0, 0);

@@ -12,8 +12,7 @@ namespace PresenceTracker.Protocol.Bans;
 /// can write. So changes of that topic are merged into the table, and a delayed repair fixes the leases that differ from the table. A
 /// request completes when its lease is written and the neighbor nodes have its row, or after a timeout.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BansPart
+internal sealed class BansPart
 {
     // Field tags, lengths and four timestamps on the wire, rounded up.
     private const int RowOverheadBytes = 56;

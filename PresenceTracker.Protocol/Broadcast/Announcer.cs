@@ -43,5 +43,4 @@ internal sealed class Announcer(SortedList<NodeId, BroadcastPeer> peers, TokenSo
 
 /// <summary>The sender has this broadcast and has not sent it to the receiver.</summary>
 /// <param name="Hops">The hop count that the broadcast would have on arrival at the receiver.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct Announcement(BroadcastId Id, int Hops);
+internal readonly record struct Announcement(BroadcastId Id, int Hops);

@@ -10,8 +10,7 @@ namespace PresenceTracker.Protocol.Broadcast;
 /// Not thread-safe: one actor owns it. It can repair only broadcasts that the neighbors still store. Digests (the state summaries that
 /// nodes compare periodically) repair the rest, including everything that nodes missed during a partition.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BroadcastCore
+internal sealed class BroadcastCore
 {
     // No path through any cluster is this long, so a higher hop count is invalid.
     private const int HopsMax = 1_000;

@@ -1,8 +1,7 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>An action that the broadcast core asks its caller to execute.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record BroadcastEffect
+internal abstract record BroadcastEffect
 {
     private BroadcastEffect() { }
 
@@ -25,8 +24,7 @@ public abstract record BroadcastEffect
 }
 
 /// <summary>The timers of the broadcast core. Each carries a token, so that the core recognizes a stale timer.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record BroadcastTimer(ulong Token)
+internal abstract record BroadcastTimer(ulong Token)
 {
     /// <summary>It is time to send the batched announcements.</summary>
     public sealed record AnnounceDue(ulong Token) : BroadcastTimer(Token);
@@ -39,8 +37,7 @@ public abstract record BroadcastTimer(ulong Token)
 }
 
 /// <summary>A protocol violation. A correct peer causes one only while a link is being opened or closed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum BroadcastViolation
+internal enum BroadcastViolation
 {
     /// <summary>
     /// The sender is not a neighbor. The core still accepts a payload, because it is valid data, but ignores other messages.

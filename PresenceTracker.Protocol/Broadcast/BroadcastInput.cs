@@ -1,8 +1,7 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>An input of the broadcast core.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record BroadcastInput
+internal abstract record BroadcastInput
 {
     private BroadcastInput() { }
 

@@ -2,8 +2,7 @@ namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>A message between the broadcast cores of two nodes. Each subtype is part of the wire format.</summary>
 /// <remarks>The protocol is Plumtree: an eager link carries payloads, and a lazy link only announces their ids.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record BroadcastMessage
+internal abstract record BroadcastMessage
 {
     private BroadcastMessage() { }
 
@@ -26,8 +25,7 @@ public abstract record BroadcastMessage
 /// <summary>Names one broadcast.</summary>
 /// <param name="Origin">The node that published it. A restarted node is another origin.</param>
 /// <param name="Sequence">Counts the origin's broadcasts, from 1.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct BroadcastId(NodeId Origin, ulong Sequence) : IComparable<BroadcastId>
+internal readonly record struct BroadcastId(NodeId Origin, ulong Sequence) : IComparable<BroadcastId>
 {
     public int CompareTo(BroadcastId other) => (Origin, Sequence).CompareTo((other.Origin, other.Sequence));
 

@@ -5,8 +5,7 @@ namespace PresenceTracker.Protocol.Broadcast;
 /// Payloads travel along a tree of eager links. The other (lazy) links only announce their ids, and a node that misses a payload requests
 /// it from an announcer (a graft). Periodic state summaries (digests) repair the rest. iroh and partisan are other implementations.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BroadcastOptions
+internal sealed record BroadcastOptions
 {
     /// <summary>
     /// The most announcements in one message. With addresses of 255 bytes they are 60 KB, below the limit of 64 KB for any message.

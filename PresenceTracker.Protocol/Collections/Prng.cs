@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Collections;
 /// The only source of randomness in the core: SplitMix64 (Steele, Lea and Flood, OOPSLA 2014). The caller seeds it and passes it in, so
 /// that a run can be replayed from its seed. Do not use it for secrets.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Prng(ulong seed)
+internal sealed class Prng(ulong seed)
 {
     private ulong _state = seed;
 

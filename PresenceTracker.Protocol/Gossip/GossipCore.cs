@@ -12,8 +12,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// of all contexts. If it differs, the two nodes compare hashes of buckets, then the contexts in them, and pull what they lack. Before the
 /// presences of a node that was down are shown again, a context request asks it how far it has written, so that none are outdated.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class GossipCore
+internal sealed class GossipCore
 {
     private readonly GossipState _state;
     private readonly PushSender _pushes;

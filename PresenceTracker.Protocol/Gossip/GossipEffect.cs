@@ -8,8 +8,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// of a replica's operations. Nodes compare their contexts by exchanging digests, which start with one root hash over all contexts. A push
 /// sends new changes to a peer, and a pull requests missing ones.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record GossipEffect : IPartMessage
+internal abstract record GossipEffect : IPartMessage
 {
     private GossipEffect() { }
 
@@ -78,8 +77,7 @@ public abstract record GossipEffect : IPartMessage
 }
 
 /// <summary>The timers of the gossip core. Each carries a token, so that the core recognizes a stale timer.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record GossipTimer(ulong Token)
+internal abstract record GossipTimer(ulong Token)
 {
     /// <summary>The next digest round.</summary>
     public sealed record Round(ulong Token) : GossipTimer(Token);
@@ -107,8 +105,7 @@ public abstract record GossipTimer(ulong Token)
 }
 
 /// <summary>A protocol violation. A correct peer causes one only briefly, while two nodes learn of each other.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum GossipViolation
+internal enum GossipViolation
 {
     /// <summary>This node does not list the sender as up or suspect.</summary>
     NotAPeer = 0,

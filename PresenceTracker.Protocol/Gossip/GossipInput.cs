@@ -9,8 +9,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// and a context is the sequence number up to which a shard has applied it. Nodes push new changes, compare digests (summaries of their
 /// contexts) in periodic rounds, and pull the changes that they lack.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record GossipInput : IPartMessage
+internal abstract record GossipInput : IPartMessage
 {
     private GossipInput() { }
 
@@ -110,8 +109,7 @@ public abstract record GossipInput : IPartMessage
 }
 
 /// <summary>Translates decisions of the membership into inputs of the gossip.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PeerInputs
+internal static class PeerInputs
 {
     public static IEnumerable<GossipInput> Of(MembershipEffect effect) =>
         effect switch

@@ -9,8 +9,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// compare their contexts in ever more detail: <c>DigestRoot</c>, then <c>DigestBuckets</c>, then <c>DigestContexts</c> in both directions,
 /// unless <c>DigestEqual</c> ends the comparison early. A node that turns out to be behind then fetches the changes with a <c>Pull</c>.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record GossipMessage
+internal abstract record GossipMessage
 {
     private GossipMessage() { }
 
@@ -89,5 +88,4 @@ public abstract record GossipMessage
 }
 
 /// <summary>One entry of a causal context: the highest contiguous sequence of the replica that was applied.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ReplicaContext(ReplicaId Replica, ulong Context);
+internal readonly record struct ReplicaContext(ReplicaId Replica, ulong Context);

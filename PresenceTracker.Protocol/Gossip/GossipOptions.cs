@@ -5,8 +5,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// Nodes push new changes, compare digests in rounds, and pull what they lack. A digest summarizes a node's contexts: for each replica (one
 /// run of one shard on one node), the sequence number up to which the node has applied all operations.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record GossipOptions
+internal sealed record GossipOptions
 {
     /// <summary>Shards of the cluster, 1 to 256. Default 8: one per core of a common server, so that merging spreads over all.</summary>
     public int ShardCount { get; init; } = 8;

@@ -1,8 +1,7 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>Which nodes must respond before a node that finds no synced peer may start a new cluster.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum PeerRequirement
+internal enum PeerRequirement
 {
     /// <summary>None: every wait times out.</summary>
     None,

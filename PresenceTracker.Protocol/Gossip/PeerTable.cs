@@ -88,8 +88,7 @@ internal enum PeerSyncState
 /// <param name="UnacknowledgedPushes">Pushes to the peer that it has not acknowledged.</param>
 /// <param name="UnacknowledgedBytes">The estimated size of those pushes, in bytes.</param>
 /// <param name="IsBlocked">Whether the peer gets no more pushes until it acknowledges the outstanding ones.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PeerProgress(
+internal sealed record PeerProgress(
     NodeId Peer,
     ulong Lag,
     TimeSpan Behind,

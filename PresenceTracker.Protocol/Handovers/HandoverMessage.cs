@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Handovers;
 
 /// <summary>A message of a <see cref="LeaseHandover"/>, between a shard of the stopping node and the same shard of a peer.</summary>
 /// <remarks><see cref="PeerCatchUp"/> also uses an empty offer and its answer.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record HandoverMessage : LeaseMessage
+internal abstract record HandoverMessage : LeaseMessage
 {
     private HandoverMessage(int shard) => Shard = shard;
 
@@ -30,8 +29,7 @@ public abstract record HandoverMessage : LeaseMessage
 /// <param name="Duration">The time from its last renewal to its expiry.</param>
 /// <param name="ExpiresAt">A time on the receiver's clock.</param>
 /// <param name="Term">The term on the stopping node. A presence with a higher one wins over the offer.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OfferedLease(PresenceId Id, Meta Meta, TimeSpan Duration, MonotonicTime ExpiresAt, int Term)
+internal sealed record OfferedLease(PresenceId Id, Meta Meta, TimeSpan Duration, MonotonicTime ExpiresAt, int Term)
 {
     /// <summary>The ref that the lease keeps, so that readers see no change. Null if the receiver must choose one.</summary>
     public string? Ref { get; init; }

@@ -10,8 +10,7 @@ namespace PresenceTracker.Protocol.Handovers;
 /// Called when the node may withdraw or leave, with the number of leases that no peer has confirmed. That is 0 if no peer stays that could
 /// have taken them.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LeaseHandoverRequested(Func<IEnumerable<(NodeRecord Record, MemberState State)>> Nodes, Action<int> Complete)
+internal sealed record LeaseHandoverRequested(Func<IEnumerable<(NodeRecord Record, MemberState State)>> Nodes, Action<int> Complete)
     : IPartMessage
 {
     /// <summary>The default for the longest time until the request completes.</summary>

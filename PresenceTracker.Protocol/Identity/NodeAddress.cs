@@ -4,8 +4,7 @@ using System.Globalization;
 namespace PresenceTracker.Protocol.Identity;
 
 /// <summary>Validates a node's address: <c>host:port</c>. Settings, messages and the core all use this rule.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class NodeAddress
+internal static class NodeAddress
 {
     /// <summary>The most bytes in an address. A DNS name has at most 253 bytes (RFC 1035).</summary>
     public const int BytesMax = 255;

@@ -57,8 +57,7 @@ public readonly record struct Incarnation(ulong Counter, ulong ProcessId) : ICom
 /// <param name="Node">The node whose shard it is.</param>
 /// <param name="Shard">The shard, from 0.</param>
 /// <param name="Epoch">How often the shard has been restarted after a crash in this incarnation, from 0.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaId(NodeId Node, int Shard, int Epoch) : IComparable<ReplicaId>
+internal sealed record ReplicaId(NodeId Node, int Shard, int Epoch) : IComparable<ReplicaId>
 {
     public int CompareTo(ReplicaId? other)
     {

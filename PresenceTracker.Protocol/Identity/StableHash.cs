@@ -5,8 +5,7 @@ using System.Text;
 namespace PresenceTracker.Protocol.Identity;
 
 /// <summary>Hashes that are equal in every process and on every machine, unlike the hash codes of strings.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class StableHash
+internal static class StableHash
 {
     private const int StackBytesMax = 1_536;
 

@@ -30,5 +30,4 @@ internal sealed record DeparturesRequested(ImmutableSortedSet<ulong> Staying)
 internal sealed record ShardDepartures(ImmutableArray<PresenceEvent> Leaves, ImmutableArray<(PresenceId Id, TimeSpan Silence)> TimedOut);
 
 /// <summary>The effect that lets a stopping node leave: its neighbors have its times, or it has stopped waiting for them.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HandoverEnded;
+internal sealed record HandoverEnded;

@@ -12,8 +12,7 @@ namespace PresenceTracker.Protocol.LastSeen;
 /// </summary>
 /// <param name="keysMax">Above this many pending rows, new rows are dropped, unless they are marks or may have to remove one.</param>
 /// <param name="isShared">Whether all nodes use one store. Each then writes only its own users.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LastSeenBacklog(int keysMax, bool isShared)
+internal sealed class LastSeenBacklog(int keysMax, bool isShared)
 {
     private readonly LookupTable<string, Entry> _entries = new();
     private readonly LinkedList<Entry> _pending = new();
@@ -166,5 +165,4 @@ public sealed class LastSeenBacklog(int keysMax, bool isShared)
 
 /// <summary>A row for the store.</summary>
 /// <param name="IsOnline">Whether to mark the row with this node.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct LastSeenWrite(string Key, LastSeenValue Value, bool IsOnline);
+internal readonly record struct LastSeenWrite(string Key, LastSeenValue Value, bool IsOnline);

@@ -3,8 +3,7 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.LastSeen;
 
 /// <summary>The limits and timeouts of the last-seen table.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LastSeenOptions
+internal sealed record LastSeenOptions
 {
     /// <summary>The table keeps at least this many of the latest keys, and at most twice as many. Default 100,000.</summary>
     public int KeysMin { get; init; } = 100_000;

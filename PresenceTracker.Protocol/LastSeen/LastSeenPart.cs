@@ -21,8 +21,7 @@ namespace PresenceTracker.Protocol.LastSeen;
 /// <para>Not thread-safe: shards and readers call it directly, under a lock. Such a call cannot start a timer, so the methods that add rows
 /// return true if the caller must send <see cref="LeavesRecorded"/> to <see cref="Receive"/>, which then schedules replication.</para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LastSeenPart
+internal sealed class LastSeenPart
 {
     // Field tags, lengths and two times on the wire, rounded up.
     private const int RowOverheadBytes = 28;
@@ -372,10 +371,8 @@ public sealed class LastSeenPart
 }
 
 /// <summary>The input that follows <see cref="LastSeenPart.Record"/>, so that the part sends the changes.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LeavesRecorded : IPartMessage;
+internal sealed record LeavesRecorded : IPartMessage;
 
 /// <summary>The effect that lets a new node become ready.</summary>
 /// <param name="IsComplete">Whether it has the tables of its neighbours. If not, it has stopped waiting for them.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LastSeenLoaded(bool IsComplete);
+internal sealed record LastSeenLoaded(bool IsComplete);

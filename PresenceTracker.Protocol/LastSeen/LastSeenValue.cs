@@ -9,8 +9,7 @@ namespace PresenceTracker.Protocol.LastSeen;
 /// A tombstone (At = 0) means that the application erased the time at Rank. A merge takes <see cref="Max"/>. In the two cases that the last
 /// two methods detect, it then keeps the higher rank, but takes At from the loser.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct LastSeenValue(long Rank, long At)
+internal readonly record struct LastSeenValue(long Rank, long At)
 {
     // A sign-out or a page that closes takes a moment to reach the tracker, so a sign of life this soon after an erasure is erased too.
     private const long DisconnectDelay = TimeSpan.TicksPerSecond;

@@ -6,8 +6,7 @@ namespace PresenceTracker.Protocol.Leases;
 /// <summary>Asks the holder of one lease to renew it, to update its presence, or to end it. A duplicate call is harmless.</summary>
 /// <param name="Id">The presence that the lease owns.</param>
 /// <remarks>A lease is a presence that expires unless it is renewed, and its holder is the node that tracks it.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record LeaseCall(PresenceId Id)
+internal abstract record LeaseCall(PresenceId Id)
 {
     // The wire size of field tags, lengths, the duration and the times, rounded up. See the wire schema.
     private const int EncodedOverheadBytes = 64;
@@ -87,8 +86,7 @@ public abstract record LeaseCall(PresenceId Id)
 
 /// <summary>Asks a node to act on presences that it holds, regardless of their owners. A late or duplicate call is harmless.</summary>
 /// <param name="Text">The reason for <see cref="HolderAction.Remove"/> or <see cref="HolderAction.Disconnect"/>; may be empty.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HolderCall(HolderAction Action, ImmutableArray<PresenceId> Ids, string Text = "")
+internal sealed record HolderCall(HolderAction Action, ImmutableArray<PresenceId> Ids, string Text = "")
 {
     /// <summary>When the call began. A lease that was renewed later is not removed.</summary>
     internal LeaseStamp Began { get; init; }
@@ -114,8 +112,7 @@ public sealed record HolderCall(HolderAction Action, ImmutableArray<PresenceId> 
 }
 
 /// <summary>The actions that one node can request from another. The numbers are part of the wire format.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum HolderAction
+internal enum HolderAction
 {
     /// <summary>Give the presences new refs, so that all subscribers receive an update.</summary>
     Refresh = 0,

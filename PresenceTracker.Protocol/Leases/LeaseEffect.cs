@@ -7,8 +7,7 @@ namespace PresenceTracker.Protocol.Leases;
 /// A lease is a presence that expires unless it is renewed. The core sends requests to renew or end one to its holder, the node that tracks
 /// it, and serves such requests from other nodes. If a holder has missed the end of a lease, the core resends that end later.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record LeaseEffect
+internal abstract record LeaseEffect
 {
     private LeaseEffect() { }
 
@@ -39,8 +38,7 @@ public abstract record LeaseEffect
 }
 
 /// <summary>The outcome of a request to the holder of a lease.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum LeaseOutcome
+internal enum LeaseOutcome
 {
     /// <summary>The holder has answered.</summary>
     Answered,
@@ -53,8 +51,7 @@ public enum LeaseOutcome
 }
 
 /// <summary>A protocol violation. A correct peer causes one only briefly, while two nodes learn of each other.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum LeaseViolation
+internal enum LeaseViolation
 {
     /// <summary>This node does not see the sender as up or suspect.</summary>
     NotAPeer = 0,

@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Leases;
 
 /// <summary>A request to the node that tracks some presences (their holder), or its answer.</summary>
 /// <remarks>The wire format has exactly these, and the kinds of <see cref="Handovers.HandoverMessage"/>.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record LeaseMessage
+internal abstract record LeaseMessage
 {
     private protected LeaseMessage() { }
 

@@ -1,8 +1,7 @@
 namespace PresenceTracker.Protocol.Leases;
 
 /// <summary>Limits on requests (batches of calls) to renew or end leases, which are presences that expire unless renewed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LeaseOptions
+internal sealed record LeaseOptions
 {
     /// <summary>
     /// How long the node that holds a lease has to answer. Default 1 s: a backend should wait no longer for one renewal, and a healthy node

@@ -7,8 +7,7 @@ namespace PresenceTracker.Protocol.Logins;
 /// <param name="Endpoint">A hash of the hub's route. A client can have one connection to each.</param>
 /// <param name="Number">Rises with each connection attempt; 0 if the client does not number them.</param>
 /// <param name="Arrival">Orders connections with equal numbers. It is about the time of the login, in seconds.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ClientAttempt(ulong Client, uint Endpoint, uint Number, uint Arrival = 0)
+internal readonly record struct ClientAttempt(ulong Client, uint Endpoint, uint Number, uint Arrival = 0)
 {
     public const int Bytes = 20;
 

@@ -1,8 +1,7 @@
 namespace PresenceTracker.Protocol.Logins;
 
 /// <summary>The state of its node that <see cref="LoginsPart"/> reads.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface ILoginSource
+internal interface ILoginSource
 {
     /// <summary>This node's logins of the key.</summary>
     IReadOnlyList<Login> LoginsOf(string key);

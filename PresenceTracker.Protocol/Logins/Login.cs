@@ -8,8 +8,7 @@ namespace PresenceTracker.Protocol.Logins;
 /// </summary>
 /// <remarks><see cref="IsReplaced"/> and <see cref="IsSuperseded"/> never revert to false, and any thread can read them.</remarks>
 /// <param name="sessionsMax">The login ends when the key has this many newer ones. 0 for no limit.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Login(string key, LoginId id, int sessionsMax)
+internal sealed class Login(string key, LoginId id, int sessionsMax)
 {
     public string Key { get; } = key;
 
@@ -50,8 +49,7 @@ public sealed class Login(string key, LoginId id, int sessionsMax)
 /// <summary>Identifies a login. <c>Position</c> orders a user's logins for the session limit, <c>AttemptOrder</c> one client's.</summary>
 /// <param name="Stamp">When the session began; a client with an ID keeps it when it reconnects. 0 without a session limit.</param>
 /// <param name="Attempt">The client (0 if it has no ID), and which of its connections this is: by number, then by arrival time.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct LoginId(long Stamp, ulong ProcessId, ClientAttempt Attempt = default)
+internal readonly record struct LoginId(long Stamp, ulong ProcessId, ClientAttempt Attempt = default)
 {
     /// <summary>Equal for all logins of one client, which count as one session. A login without a client id counts separately.</summary>
     public (long, ulong) Session => Attempt.Client == 0 ? (Stamp, ProcessId) : (0, Attempt.Client);

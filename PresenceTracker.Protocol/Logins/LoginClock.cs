@@ -5,8 +5,7 @@ namespace PresenceTracker.Protocol.Logins;
 /// (Lamport, 1978, "Physical clocks"). A node with a slow wall clock thus keeps pace with the others, even during a network partition.
 /// Not thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LoginClock
+internal sealed class LoginClock
 {
     private long _highest;
     private MonotonicTime? _advancedAt;

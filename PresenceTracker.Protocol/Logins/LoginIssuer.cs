@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Logins;
 
 /// <summary>What a connection states about itself when it logs in. The client chooses these values, so they are not trusted.</summary>
 /// <param name="Stamp">The stamp (the timestamp that orders a key's logins) of the client's previous connection; 0 if none.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct LoginClaim(ClientAttempt Attempt, long Stamp = 0);
+internal readonly record struct LoginClaim(ClientAttempt Attempt, long Stamp = 0);
 
 /// <summary>
 /// Creates this node's logins. A login is one connection of a user (key), and is listed while it has a presence on any node. Two rules end
@@ -18,8 +17,7 @@ public readonly record struct LoginClaim(ClientAttempt Attempt, long Stamp = 0);
 /// stamp when it reconnects, so that it does not become the user's newest session. See "Client IDs" in docs/internals/protocol.md.
 /// </remarks>
 /// <param name="onSuperseded">Called once for each superseded login. Send <see cref="LoginInput.Superseded"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LoginIssuer(ulong processId, Action<Login> onSuperseded)
+internal sealed class LoginIssuer(ulong processId, Action<Login> onSuperseded)
 {
     private readonly LoginClock _clock = new();
     private readonly ListedLogins _listed = new();

@@ -10,22 +10,19 @@ namespace PresenceTracker.Protocol.Logins;
 /// </summary>
 /// <param name="Number">Matches an answer to its query.</param>
 /// <param name="Active">Null in a query.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LoginMessage(string Key, ulong Number, ImmutableArray<ActiveLogin>? Active);
+internal sealed record LoginMessage(string Key, ulong Number, ImmutableArray<ActiveLogin>? Active);
 
 /// <param name="Stamp">The timestamp that identifies the login and orders it among the key's logins.</param>
 /// <param name="Age">How long the login has been active.</param>
 /// <param name="Attempt">Identifies the client and its connection; default if the client has no ID.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ActiveLogin(
+internal readonly record struct ActiveLogin(
     long Stamp,
     TimeSpan Age,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] ClientAttempt Attempt = default
 );
 
 /// <summary>An input of <see cref="LoginsPart"/>, the state machine that limits the concurrent logins of each key.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record LoginInput : IPartMessage
+internal abstract record LoginInput : IPartMessage
 {
     private LoginInput() { }
 
@@ -43,8 +40,7 @@ public abstract record LoginInput : IPartMessage
 }
 
 /// <summary>An action that <see cref="LoginsPart"/> requests.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record LoginEffect
+internal abstract record LoginEffect
 {
     private LoginEffect() { }
 

@@ -14,8 +14,7 @@ namespace PresenceTracker.Protocol.Logins;
 /// login is <em>replaced</em>: its presences are untracked, and then their owner (such as a connection) is notified.</para>
 /// <para>A login is <em>superseded</em> if the same client has reconnected. Both then count as one session.</para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource source)
+internal sealed class LoginsPart(ulong processId, int shardCount, ILoginSource source)
 {
     // Also the delay of the first check. It lets the new session join its topics, and lets a reloaded page's old connection close.
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);

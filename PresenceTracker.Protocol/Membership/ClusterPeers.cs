@@ -6,8 +6,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// together on virtual time.
 /// </summary>
 /// <param name="self">The advertised address of this node.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ClusterPeers(string self)
+internal sealed class ClusterPeers(string self)
 {
     private readonly SortedDictionary<string, ClusterMember> _members = new(StringComparer.Ordinal);
 
@@ -47,8 +46,7 @@ public sealed class ClusterPeers(string self)
 }
 
 /// <summary>A membership change that the surrounding Akka.Cluster reports.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record ClusterChange
+internal abstract record ClusterChange
 {
     private ClusterChange() { }
 
@@ -75,5 +73,4 @@ public abstract record ClusterChange
 /// <param name="IsLeaving">
 /// Whether the member is leaving. It serves until it announces its leave or is removed, but no node needs to contact it.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ClusterMember(string Address, uint Uid, bool IsLeaving = false);
+internal readonly record struct ClusterMember(string Address, uint Uid, bool IsLeaving = false);

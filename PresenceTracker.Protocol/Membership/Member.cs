@@ -60,8 +60,7 @@ internal sealed class Member(NodeRecord record, MonotonicTime now)
 }
 
 /// <summary>The state of a node as another node sees it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum MemberState
+internal enum MemberState
 {
     /// <summary>The node's presences are visible.</summary>
     Up = 0,
@@ -77,5 +76,4 @@ public enum MemberState
 }
 
 /// <summary>One node as this one sees it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MemberView(NodeId Node, ulong Refutation, MemberState State);
+internal sealed record MemberView(NodeId Node, ulong Refutation, MemberState State);

@@ -9,8 +9,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// </summary>
 /// <remarks>A node's record also lists each shard's epoch: the number of its current run, which rises when the shard restarts. In a large
 /// cluster, a node probes and gossips to only a few members, its neighbors. Seeds are the addresses it contacts to find members.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MembershipCore
+internal sealed class MembershipCore
 {
     // A node stops if the transport has reported another process at its address, and no member has sent anything for this many periods.
     // A heuristic: twice the shortest suspicion on a LAN.

@@ -6,8 +6,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// A node id has an address and an incarnation: a process id and a start counter, which orders the processes at that address. Seeds are the
 /// addresses to contact at startup. An epoch is one run of a shard, which restarts in the next epoch after a crash.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record MembershipEffect : IPartMessage
+internal abstract record MembershipEffect : IPartMessage
 {
     private MembershipEffect() { }
 
@@ -92,8 +91,7 @@ public abstract record MembershipEffect : IPartMessage
 
 /// <summary>A timer of the core. The caller passes it back unchanged when it is due.</summary>
 /// <param name="Token">Distinguishes the pending timer from an older one.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record MembershipTimer(ulong Token)
+internal abstract record MembershipTimer(ulong Token)
 {
     /// <summary>A protocol period is over. The core evaluates the period's probes and sends the next ones.</summary>
     public sealed record PeriodOver(ulong Token) : MembershipTimer(Token);
@@ -123,12 +121,10 @@ public abstract record MembershipTimer(ulong Token)
 /// <summary>A peer's protocol violation. It is counted and never thrown as an exception.</summary>
 /// <param name="Address">The peer's address, if known.</param>
 /// <param name="Detail">The wrong value and the expected one. The text comes from the wire, so do not trust it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MembershipViolation(MembershipViolationKind Kind, string? Address, string Detail);
+internal sealed record MembershipViolation(MembershipViolationKind Kind, string? Address, string Detail);
 
 /// <summary>In which way a peer broke the protocol.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum MembershipViolationKind
+internal enum MembershipViolationKind
 {
     /// <summary>A hello from a node that has no protocol version in common with this node.</summary>
     OtherProtocolVersion = 0,

@@ -1,8 +1,7 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>An input of the membership core.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record MembershipInput : IPartMessage
+internal abstract record MembershipInput : IPartMessage
 {
     private MembershipInput() { }
 

@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// How a node finds other nodes and detects their failure with SWIM: nodes probe each other, and attach member updates to those messages.
 /// An incarnation is one version of a node's identity. Cluster name, token and shard count must be the same on every node of a cluster.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MembershipOptions
+internal sealed record MembershipOptions
 {
     /// <summary>
     /// The most updates that one message carries. The prototype in the SWIM paper carried 6, in a packet of 135 bytes. 16 updates take

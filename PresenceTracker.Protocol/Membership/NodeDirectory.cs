@@ -1,8 +1,7 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>The nodes as the membership core last reported them. Only one thread may write, and any thread may read.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeDirectory(NodeId self)
+internal sealed class NodeDirectory(NodeId self)
 {
     private const int RecentFailuresMax = 100;
 

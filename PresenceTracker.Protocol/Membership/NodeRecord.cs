@@ -7,8 +7,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// suspected or removed. Precedence is (incarnation, refutation, state). Only a new incarnation supersedes an incarnation.
 /// </param>
 /// <param name="Epochs">The shards that are past epoch 0, in shard order. A shard begins a new epoch each time it crashes.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeRecord(NodeId Node, ulong Refutation, ImmutableArray<ShardEpoch> Epochs)
+internal sealed record NodeRecord(NodeId Node, ulong Refutation, ImmutableArray<ShardEpoch> Epochs)
 {
     /// <summary>The node's <see cref="ReleaseNumber"/>.</summary>
     public uint Release { get; init; } = ReleaseNumber.Own;
@@ -51,5 +50,4 @@ public sealed record NodeRecord(NodeId Node, ulong Refutation, ImmutableArray<Sh
 /// The sequence number of the operation at which the new epoch has all local presences again. Peers show the old epoch until they have
 /// applied all operations up to this one.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ShardEpoch(int Shard, int Epoch, ulong CompleteAt);
+internal readonly record struct ShardEpoch(int Shard, int Epoch, ulong CompleteAt);

@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// The versions of the wire protocol that a node supports. Two nodes understand each other if they have a version in common. So you can
 /// upgrade a cluster node by node, as long as each release still supports the previous release's version.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ProtocolVersions(uint Oldest, uint Newest)
+internal readonly record struct ProtocolVersions(uint Oldest, uint Newest)
 {
     /// <summary>The versions that this build supports.</summary>
     public static ProtocolVersions Own { get; } = new(4, 4);

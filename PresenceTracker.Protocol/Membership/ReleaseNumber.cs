@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// Numbers the releases consecutively: 7 is release 0.7. A node forms a cluster with the previous release, and rejects earlier ones. It
 /// accepts every later release, whose nodes decide for themselves.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ReleaseNumber
+internal static class ReleaseNumber
 {
     public const uint Own = 14;
 

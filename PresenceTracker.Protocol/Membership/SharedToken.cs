@@ -11,8 +11,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// A node with two secrets proves both and accepts either. It can therefore connect to nodes that have only the old secret and to nodes
 /// that have only the new one, in both directions of the handshake.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SharedToken
+internal sealed class SharedToken
 {
     /// <summary>The shortest secret, in bytes. An eavesdropper could find a shorter secret from a proof by brute force.</summary>
     public const int BytesMin = 16;

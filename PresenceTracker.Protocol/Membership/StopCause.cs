@@ -1,8 +1,7 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>Why a node cannot be part of its cluster.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record StopCause
+internal abstract record StopCause
 {
     private StopCause() { }
 
@@ -21,8 +20,7 @@ public abstract record StopCause
 }
 
 /// <summary>The settings that must match on all nodes of a cluster, named as in a rejection on the wire.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SettingName
+internal static class SettingName
 {
     public const string ProtocolVersion = "protocol version";
 

@@ -6,8 +6,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// The settings of the failure detector, SWIM (Das, Gupta, Motivala, 2002) with Lifeguard (Dadgar, Phillips, Currey, 2017). Every preset
 /// comes from memberlist, the implementation that the Lifeguard paper measured.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SwimOptions
+internal sealed record SwimOptions
 {
     // Far above any useful value, and low enough that the products of the multipliers fit in a TimeSpan.
     private const int MultiplierMax = 100;

@@ -98,14 +98,12 @@ internal sealed class UpdateQueue(MembershipOptions options)
 /// node has reached.
 /// </param>
 /// <param name="Accuser">The address of the node whose own probe failed; null unless it is a suspicion.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MemberUpdate(NodeId Node, ulong Refutation, UpdateKind Kind, string? Accuser = null);
+internal sealed record MemberUpdate(NodeId Node, ulong Refutation, UpdateKind Kind, string? Accuser = null);
 
 /// <summary>
 /// The state that an update reports. If two updates are about the same incarnation at the same refutation, the higher kind wins.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum UpdateKind
+internal enum UpdateKind
 {
     /// <summary>The node is alive.</summary>
     Alive = 0,

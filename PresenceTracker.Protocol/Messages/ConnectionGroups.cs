@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Messages;
 /// The SignalR groups of one connection, on the node that holds it. Each membership is a last-writer-wins register, so the changes of other
 /// nodes can arrive late, twice and in any order. Not thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ConnectionGroups
+internal sealed class ConnectionGroups
 {
     /// <summary>How many removals a connection remembers. A late add that is older than a forgotten removal is rejected.</summary>
     public const int RemovalsMax = 128;

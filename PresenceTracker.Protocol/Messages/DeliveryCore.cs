@@ -17,8 +17,7 @@ namespace PresenceTracker.Protocol.Messages;
 /// at their address. Barriers then pass without it, and its return is reported instead.</para>
 /// </remarks>
 /// <param name="lastStream">Streams are numbered from here. A stream is the frames (message batches) to a peer until a reset.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
+internal sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 {
     // How many inboxes of former peers to keep. Each may hold thousands of groups, and a peer rarely returns after so long a pause.
     private const int FormerInboxesMax = 100;

@@ -5,8 +5,7 @@ namespace PresenceTracker.Protocol.Messages;
 /// The caller gives each request (a <see cref="DeliveryInput"/>) a <c>Number</c>, which the answer repeats. A message can be addressed to
 /// groups, such as the listeners of a topic. Readers are this node's subscribers, which queue the delivered messages.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record DeliveryEffect
+internal abstract record DeliveryEffect
 {
     private DeliveryEffect() { }
 
@@ -72,8 +71,7 @@ public abstract record DeliveryEffect
 }
 
 /// <summary>A protocol violation, which a correct peer never causes.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum DeliveryViolation
+internal enum DeliveryViolation
 {
     /// <summary>A message exceeds the size limit.</summary>
     MessageTooLong = 0,

@@ -5,8 +5,7 @@ namespace PresenceTracker.Protocol.Messages;
 /// A node numbers the frames that it sends to a peer within a stream. It begins a new stream when it gives up on the frames in flight. The
 /// peer accepts the frames of the latest stream in order, without gaps or duplicates.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record DeliveryMessage
+internal abstract record DeliveryMessage
 {
     private DeliveryMessage() { }
 
@@ -44,5 +43,4 @@ public abstract record DeliveryMessage
 /// <param name="StartsAt">How many bytes of the message precede this part; 0 for the first part.</param>
 /// <param name="RestBytes">How many bytes of the message follow this part; 0 for the last part.</param>
 /// <param name="IsGroupNews">Whether the message reports which groups the sender has members of. The application never sees it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct MessagePart(int StartsAt, int RestBytes, ReadOnlyMemory<byte> Content, bool IsGroupNews = false);
+internal readonly record struct MessagePart(int StartsAt, int RestBytes, ReadOnlyMemory<byte> Content, bool IsGroupNews = false);

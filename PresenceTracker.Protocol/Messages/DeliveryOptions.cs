@@ -1,8 +1,7 @@
 namespace PresenceTracker.Protocol.Messages;
 
 /// <summary>The limits and timeouts for sending application messages to other nodes (peers), in acknowledged batches (frames).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DeliveryOptions
+internal sealed record DeliveryOptions
 {
     /// <summary>The most bytes in one message. Default 40 MiB plus room for its header.</summary>
     public int MessageBytesMax { get; init; } = (40 * 1024 * 1024) + (64 * 1024);

@@ -2,8 +2,7 @@ namespace PresenceTracker.Protocol.Messages;
 
 /// <summary>A call that adds a connection on another node to a SignalR group, or removes it.</summary>
 /// <param name="Stamp">Orders the changes of one connection and group. See <see cref="Next"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StampedGroupChange(string Connection, string Group, bool IsRemoval, long Stamp)
+internal sealed record StampedGroupChange(string Connection, string Group, bool IsRemoval, long Stamp)
 {
     /// <summary>
     /// A hybrid logical clock (Kulkarni et al., 2014): the wall clock in UTC ticks, or one tick above the known stamp if that is later.
@@ -17,8 +16,7 @@ public sealed record StampedGroupChange(string Connection, string Group, bool Is
 /// kept for as long as a node is missing, and repeated when one returns. See <see cref="ConnectionGroups"/> for the receiving side.
 /// Not thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PendingGroupChanges(long bytesMax)
+internal sealed class PendingGroupChanges(long bytesMax)
 {
     // The objects and the tree node of one change.
     private const int EntryBytes = 200;

@@ -8,8 +8,7 @@ namespace PresenceTracker.Protocol.Node;
 /// that comes or goes. Ties go to the oldest node, as in Akka's Cluster Singleton. Work without a subject is always a tie, so it stays
 /// where it is when a node joins. All nodes must choose in the same way, so the hash is part of the wire contract.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ActingNode
+internal static class ActingNode
 {
     /// <param name="subject">What the work is about, such as a topic; null if one node does all of it.</param>
     /// <returns>Null if there is no candidate.</returns>

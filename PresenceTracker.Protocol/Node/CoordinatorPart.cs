@@ -13,8 +13,7 @@ namespace PresenceTracker.Protocol.Node;
 /// replicates presences by gossip, <c>Overlay</c> broadcasts in a large cluster, and <c>Delivery</c> carries application messages.
 /// </summary>
 /// <param name="directory">The known nodes and their states. Only this part writes to it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
+internal sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
 {
     private readonly List<MembershipEffect> _pendingUntilStart = [];
     private readonly LookupTable<ulong, DepartureHold> _holds = new();
@@ -200,8 +199,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
 }
 
 /// <summary>A message to the coordinator. The coordinator also accepts effects of the protocol state machines.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record CoordinatorMessage : IPartMessage
+internal abstract record CoordinatorMessage : IPartMessage
 {
     private CoordinatorMessage() { }
 
@@ -216,8 +214,7 @@ public abstract record CoordinatorMessage : IPartMessage
 }
 
 /// <summary>A command from the coordinator to the actor or simulator that runs it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record CoordinatorEffect
+internal abstract record CoordinatorEffect
 {
     private CoordinatorEffect() { }
 
@@ -232,5 +229,4 @@ public abstract record CoordinatorEffect
 }
 
 /// <summary>Makes a shard begin its next epoch when its node raises its incarnation. This is not an error.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class IncarnationRaisedException(NodeId node) : Exception($"The node continues as {node}.");
+internal sealed class IncarnationRaisedException(NodeId node) : Exception($"The node continues as {node}.");

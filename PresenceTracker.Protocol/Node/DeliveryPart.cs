@@ -9,8 +9,7 @@ namespace PresenceTracker.Protocol.Node;
 /// the actor do I/O. A leaving peer marks its last frame. Removing it before that arrives reports missed messages, so the removal waits.
 /// </summary>
 /// <param name="self">This node's id at startup. The handshake with its peers may still change the id.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
+internal sealed class DeliveryPart(DeliveryOptions options, NodeId self)
 {
     private readonly List<DeliveryEffect> _effects = [];
     private readonly SortedSet<NodeId> _reachable = [];
@@ -164,5 +163,4 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
 }
 
 /// <summary>Reports that a peer has become reachable or unreachable, for the callers that wait for its responses.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReachabilityChanged(NodeId Peer, bool IsReachable);
+internal sealed record ReachabilityChanged(NodeId Peer, bool IsReachable);

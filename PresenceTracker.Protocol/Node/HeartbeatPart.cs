@@ -4,8 +4,7 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>Replicates presences between nodes: runs <see cref="GossipCore"/>, and routes its effects to the node's other actors.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class HeartbeatPart(GossipOptions options, NodeId self, Prng prng)
+internal sealed class HeartbeatPart(GossipOptions options, NodeId self, Prng prng)
 {
     private readonly List<GossipEffect> _effects = [];
 

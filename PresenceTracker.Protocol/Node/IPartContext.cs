@@ -5,8 +5,7 @@ namespace PresenceTracker.Protocol.Node;
 /// which has its own mailbox and shares the threads of a dispatcher. In the simulator it is a mailbox on virtual time. A part handles one
 /// message at a time, and messages from one part to another keep their order.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IPartContext
+internal interface IPartContext
 {
     MonotonicTime Now { get; }
 
@@ -30,8 +29,7 @@ public interface IPartContext
 }
 
 /// <summary>The parts of a node. Shard 1 is <see cref="Shard0"/> + 1, and so on.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum Part
+internal enum Part
 {
     /// <summary>Starts the other parts, and forwards membership decisions to them.</summary>
     Coordinator,

@@ -14,8 +14,7 @@ namespace PresenceTracker.Protocol.Node;
 /// </summary>
 /// <param name="self">This node. Only its address and process id are used.</param>
 /// <param name="nextRef">Returns a ref (unique version id) that no presence has yet.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount, Func<string> nextRef)
+internal sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount, Func<string> nextRef)
 {
     private readonly LeaseCore _core = new(options, self.Incarnation.ProcessId);
     private readonly List<LeaseEffect> _effects = [];
@@ -325,14 +324,11 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 /// </summary>
 /// <param name="IsAwaited">Whether the caller is still waiting. If not, the remaining calls are not sent.</param>
 /// <param name="Reject">Gets the limit on requests that wait for other nodes, if some calls were not sent because of it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ForwardedStep(WriteStep.AtHolders Step, Func<bool> IsAwaited, Action Complete, Action<int> Reject) : IPartMessage;
+internal sealed record ForwardedStep(WriteStep.AtHolders Step, Func<bool> IsAwaited, Action Complete, Action<int> Reject) : IPartMessage;
 
 /// <summary>A request for <paramref name="Count"/> local presences gets no response, because a shard has failed.</summary>
 /// <param name="From">The node that made the request; this node if the caller is local.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HolderRequestFailed(NodeId From, int Count, RequestFault Fault);
+internal sealed record HolderRequestFailed(NodeId From, int Count, RequestFault Fault);
 
 /// <summary>A caller has ended presences of this node, and their owners must be disconnected: entirely, or from those topics.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OwnersDisconnected(HolderCall Call);
+internal sealed record OwnersDisconnected(HolderCall Call);

@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Node;
 
 /// <summary>Runs the state machine that tracks the cluster's members and detects failures, as one part (actor) of a node.</summary>
 /// <remarks>Its decisions, such as that a node is down, go to the coordinator, which forwards them to the node's other parts.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MonitorPart(MembershipOptions options, NodeId self, Prng prng)
+internal sealed class MonitorPart(MembershipOptions options, NodeId self, Prng prng)
 {
     private readonly List<MembershipEffect> _effects = [];
 

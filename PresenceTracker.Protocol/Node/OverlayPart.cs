@@ -15,8 +15,7 @@ namespace PresenceTracker.Protocol.Node;
 /// Decodes another node's broadcast. Returns <see cref="ReplicaChanges"/> for presence changes. Any other result is a membership
 /// announcement, which is passed unchanged to <see cref="Part.Monitor"/>. Null means a malformed broadcast, which is ignored.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class OverlayPart(
+internal sealed class OverlayPart(
     TopologyOptions options,
     NodeId self,
     Prng prng,

@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Node;
 
 /// <summary>A message to <see cref="OwnersPart"/>, which ends presences when their owner (an actor, lease or connection) is gone.</summary>
 /// <remarks>Shards store the presences. OwnersPart copies this node's, to restore a crashed shard in its next run (epoch).</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record OwnerMessage : IPartMessage
+internal abstract record OwnerMessage : IPartMessage
 {
     private OwnerMessage() { }
 
@@ -30,8 +29,7 @@ public abstract record OwnerMessage : IPartMessage
 /// A request that a shard has executed, with the results in the order of its operations. The operations say how long leases last and
 /// which actors to watch.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct OwnerChange(ImmutableArray<WriteOperation> Operations, ImmutableArray<WriteResult> Results);
+internal readonly record struct OwnerChange(ImmutableArray<WriteOperation> Operations, ImmutableArray<WriteResult> Results);
 
 /// <summary>
 /// Tells a shard that an owner is gone. It is an empty request, so it ends after all earlier ones, including those whose callers gave up.
@@ -40,8 +38,7 @@ public readonly record struct OwnerChange(ImmutableArray<WriteOperation> Operati
 /// </summary>
 /// <param name="owner">The owner, in the same form as <see cref="Presence.Owner"/>.</param>
 /// <param name="isConnectionLost">Whether the owner's presences stay listed for their leave grace. Otherwise they end immediately.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) : ShardRequest([])
+internal abstract class OwnerGone(string owner, int shard, bool isConnectionLost) : ShardRequest([])
 {
     public string Owner { get; } = owner;
 

@@ -10,8 +10,7 @@ namespace PresenceTracker.Protocol.Node;
 /// (<c>OwnerGone</c>) passes through each shard, so it arrives after every track call of that connection. The shard then ends those
 /// presences, or keeps them for a grace period. Presences that were tracked later are not affected.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class OwnersPart(int shardCount)
+internal sealed class OwnersPart(int shardCount)
 {
     // The most operations in one message to a shard. The shard handles them at once, so more would delay its other messages.
     private const int BatchMax = 1_000;

@@ -22,8 +22,7 @@ namespace PresenceTracker.Protocol.Node;
 /// peer waits for it.
 /// </remarks>
 /// <param name="published">Returns the state that readers see now.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options, Func<PublishedState> published)
+internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions options, Func<PublishedState> published)
 {
     private readonly List<ReplicationEffect> _effects = [];
     private ShardRequests _requests = new(_ => []);

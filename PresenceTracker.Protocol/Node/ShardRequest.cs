@@ -9,8 +9,7 @@ namespace PresenceTracker.Protocol.Node;
 /// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 /// <param name="operations">May be empty. The response then confirms that the shard has executed all earlier requests.</param>
 /// <param name="mayBeRejected">See <see cref="ReplicationInput.Write"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public class ShardRequest(ImmutableArray<WriteOperation> operations, bool mayBeRejected = false) : IPartMessage
+internal class ShardRequest(ImmutableArray<WriteOperation> operations, bool mayBeRejected = false) : IPartMessage
 {
     public ImmutableArray<WriteOperation> Operations { get; } = operations;
 
@@ -24,8 +23,7 @@ public class ShardRequest(ImmutableArray<WriteOperation> operations, bool mayBeR
 }
 
 /// <summary>Why a shard has not executed a request.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record RequestFault
+internal abstract record RequestFault
 {
     private RequestFault() { }
 

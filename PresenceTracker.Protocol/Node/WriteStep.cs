@@ -4,8 +4,7 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>A step of <see cref="WriteSteps"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record WriteStep
+internal abstract record WriteStep
 {
     private WriteStep() { }
 

@@ -11,8 +11,7 @@ namespace PresenceTracker.Protocol.Node;
 /// can renew, update or end. <c>CallHolders</c> acts on any presence, as a kick does. "Listed" means that this node has a copy of it.
 /// </summary>
 /// <param name="listed">Returns the visible and invisible presences with an id that this node lists now.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumerable<Presence>> listed)
+internal sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumerable<Presence>> listed)
 {
     internal NodeDirectory Directory => directory;
 

@@ -9,8 +9,7 @@ namespace PresenceTracker.Protocol.Overlay;
 /// Not thread-safe: one actor owns it. It does not detect failures itself: the membership reports them. A node is an address and an
 /// incarnation, so a restarted node is a different node.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class OverlayCore
+internal sealed class OverlayCore
 {
     // Nodes that restart together must not keep shuffling at the same moment.
     private const double JitterShare = 0.2;

@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Overlay;
 /// <remarks>
 /// The overlay (HyParView) links each node to a few neighbors. In a shuffle, two nodes exchange candidates for new neighbors.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record OverlayEffect
+internal abstract record OverlayEffect
 {
     private OverlayEffect() { }
 
@@ -36,8 +35,7 @@ public abstract record OverlayEffect
 }
 
 /// <summary>The timers of the overlay core. Each carries a token, so that the core recognizes a stale timer.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record OverlayTimer(ulong Token)
+internal abstract record OverlayTimer(ulong Token)
 {
     /// <summary>Fires every <see cref="OverlayOptions.ShufflePeriod"/>, for the next shuffle and the other periodic work.</summary>
     public sealed record ShuffleDue(ulong Token) : OverlayTimer(Token);
@@ -47,8 +45,7 @@ public abstract record OverlayTimer(ulong Token)
 }
 
 /// <summary>A protocol violation. A correct peer causes one only when messages cross.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum OverlayViolation
+internal enum OverlayViolation
 {
     /// <summary>The message comes from a superseded incarnation of a node, or from this node's own address.</summary>
     Superseded = 0,

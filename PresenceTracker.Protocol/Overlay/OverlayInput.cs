@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Overlay;
 /// <remarks>
 /// The overlay follows the HyParView paper: each node links to a few neighbors, and keeps replacements in its passive view.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record OverlayInput
+internal abstract record OverlayInput
 {
     private OverlayInput() { }
 

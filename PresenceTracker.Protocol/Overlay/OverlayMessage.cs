@@ -5,8 +5,7 @@ namespace PresenceTracker.Protocol.Overlay;
 /// The protocol is HyParView: a node's active view holds its neighbors (the nodes it has links to), and its passive view holds possible
 /// replacements. A reply repeats the <c>Token</c> of its request.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record OverlayMessage
+internal abstract record OverlayMessage
 {
     private OverlayMessage() { }
 
@@ -43,8 +42,7 @@ public abstract record OverlayMessage
 }
 
 /// <summary>How urgently the requester needs a neighbor.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum NeighborPriority
+internal enum NeighborPriority
 {
     /// <summary>The requester has other neighbors. The receiver accepts it only if there is room.</summary>
     Low = 0,

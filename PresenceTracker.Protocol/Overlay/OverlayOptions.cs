@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Overlay;
 /// <remarks>
 /// The passive view holds the nodes that can replace a neighbor. A shuffle refreshes it by exchanging nodes with a random peer.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OverlayOptions
+internal sealed record OverlayOptions
 {
     // Far above any useful value. It keeps every message small, whatever the options are.
     private const int ViewLimit = 100;

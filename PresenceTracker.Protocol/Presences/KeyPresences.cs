@@ -56,8 +56,7 @@ public readonly record struct KeyPresences : IReadOnlyList<Presence>
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
     /// <summary>Returns the presences of one owner. There are several only if it is listed on several nodes. O(log n).</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public KeyPresences OwnedBy(string owner) =>
+    internal KeyPresences OwnedBy(string owner) =>
         _presences switch
         {
             null => this,
@@ -68,8 +67,7 @@ public readonly record struct KeyPresences : IReadOnlyList<Presence>
 
     /// <summary>Returns the presences of one kind of owner, in any order. The cost does not depend on the other presences.</summary>
     /// <param name="prefix">The start of their owner ids, such as <c>connection:</c>.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public IEnumerable<Presence> OwnedByKind(string prefix) =>
+    internal IEnumerable<Presence> OwnedByKind(string prefix) =>
         _presences is Trees many
             ? many.ByOwner.KeysStartingWith(prefix).SelectMany(owner => many.OwnedBy(owner))
             : this.Where(presence => presence.Owner.StartsWith(prefix, StringComparison.Ordinal));
@@ -78,8 +76,7 @@ public readonly record struct KeyPresences : IReadOnlyList<Presence>
     /// Returns the presences that another list does not contain, in order. If one list derives from the other, the cost is O(log n) for
     /// each change between them.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public IEnumerable<Presence> NotIn(KeyPresences other)
+    internal IEnumerable<Presence> NotIn(KeyPresences other)
     {
         var candidates =
             _presences is Trees many && other._presences is Trees others

@@ -6,8 +6,7 @@ namespace PresenceTracker.Protocol.Presences;
 /// Combines the presences of a key into one value, such as their lowest name. For a key that thousands share, it caches the value of each
 /// node of their tree for as long as that node lives. After a change, it therefore reads only the presences of one leaf. Thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class KeySummarizer<TSummary>
+internal abstract class KeySummarizer<TSummary>
 {
     // Created for the first shared key. Threads that race for it lose only cached values.
     private ConditionalWeakTable<SortedTreeNode<KeyPresences>, StrongBox<TSummary>>? _byNode;

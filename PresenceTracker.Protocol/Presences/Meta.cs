@@ -41,8 +41,7 @@ public sealed class Meta
     public ReadOnlyMemory<byte> Utf8 { get; }
 
     /// <summary>The JSON options of the tracker that the meta came from; null for the defaults.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public JsonSerializerOptions? JsonOptions { get; }
+    internal JsonSerializerOptions? JsonOptions { get; }
 
     /// <summary>
     /// Parses a JSON object. Duplicate members and the reserved members <c>phx_ref</c> and <c>phx_ref_prev</c> are rejected. This method
@@ -111,8 +110,7 @@ public sealed class Meta
         UntrustedJson.TryRead(Utf8.Span, JsonOptions ?? ApplicationJson.Options, out meta);
 
     /// <summary>Returns a meta with the same text and these <see cref="JsonOptions"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Meta WithJsonOptions(JsonSerializerOptions? options) => options == JsonOptions ? this : new Meta(Utf8, options);
+    internal Meta WithJsonOptions(JsonSerializerOptions? options) => options == JsonOptions ? this : new Meta(Utf8, options);
 
     public override string ToString() => Encoding.UTF8.GetString(Utf8.Span);
 

@@ -35,7 +35,7 @@ public sealed class Presence
 
     private JsonSerializerOptions? _jsonOptions;
 
-    public Presence(ReplicaId replica, ulong dot, PresenceId id, string @ref, Meta meta, TimeSpan leaveGrace, int term = 0)
+    internal Presence(ReplicaId replica, ulong dot, PresenceId id, string @ref, Meta meta, TimeSpan leaveGrace, int term = 0)
         : this(replica, dot, id.Topic, id.Key, Utf8Length(@ref), Utf8Length(id.Owner), meta, leaveGrace, term)
     {
         Encoding.UTF8.GetBytes(@ref, _text);
@@ -43,7 +43,7 @@ public sealed class Presence
     }
 
     /// <summary>Like the other constructor, but takes the ref and the owner in UTF-8.</summary>
-    public Presence(
+    internal Presence(
         ReplicaId replica,
         ulong dot,
         string topic,
@@ -87,12 +87,10 @@ public sealed class Presence
     }
 
     /// <summary>The replica (one run of one shard on one node) that wrote the presence.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public ReplicaId Replica { get; }
+    internal ReplicaId Replica { get; }
 
     /// <summary>The replica's sequence number of the operation that tracked or last updated the presence.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public ulong Dot { get; }
+    internal ulong Dot { get; }
 
     /// <summary>The topic that contains the presence, such as a chat room.</summary>
     public string Topic { get; private set; }
@@ -104,17 +102,13 @@ public sealed class Presence
     /// The hash of <see cref="Key"/> by <see cref="StringComparer.Ordinal"/>, which differs in each process. It is stored for tables that
     /// find presences by key, because the strings are not in the CPU cache when such a table grows.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    [JsonIgnore]
-    public int KeyHash { get; }
+    internal int KeyHash { get; }
 
     /// <summary>The id of the presence's owner, in the form <c>kind:name</c>. Each call allocates a new string.</summary>
     public string Owner => Encoding.UTF8.GetString(OwnerUtf8.Span);
 
     /// <summary><see cref="Owner"/> as it is stored, in UTF-8.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    [JsonIgnore]
-    public ReadOnlyMemory<byte> OwnerUtf8 => _text.AsMemory(RefBytes, OwnerBytes);
+    internal ReadOnlyMemory<byte> OwnerUtf8 => _text.AsMemory(RefBytes, OwnerBytes);
 
     /// <summary>
     /// A short, printable, unique id, which Phoenix clients see as <c>phx_ref</c>. Each track and update creates a new ref, and a shard
@@ -123,9 +117,7 @@ public sealed class Presence
     public string Ref => Encoding.UTF8.GetString(RefUtf8.Span);
 
     /// <summary><see cref="Ref"/> as it is stored, in UTF-8.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    [JsonIgnore]
-    public ReadOnlyMemory<byte> RefUtf8 => _text.AsMemory(0, RefBytes);
+    internal ReadOnlyMemory<byte> RefUtf8 => _text.AsMemory(0, RefBytes);
 
     /// <summary>The meta. Each call allocates a new object, but does not copy the text.</summary>
     public Meta Meta => Meta.Of(MetaUtf8, _jsonOptions);
@@ -141,15 +133,13 @@ public sealed class Presence
     /// <summary>
     /// The term of a lease, as in Raft: it starts at 1 and rises with each takeover. 0 for other owners, which never move to another node.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int Term => Math.Max(0, TermOrMarker);
+    internal int Term => Math.Max(0, TermOrMarker);
 
     /// <summary>
     /// Orders the sessions of a key: all presences of one login have the same stamp, and a newer login has a higher one. 0 if the presence
     /// does not belong to a login.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public long LoginStamp
+    internal long LoginStamp
     {
         get => Has(StampFlag) ? BinaryPrimitives.ReadInt64LittleEndian(_text.AsSpan(TermStart + sizeof(int))) : 0;
         init
@@ -163,9 +153,7 @@ public sealed class Presence
     }
 
     /// <summary>The connection that tracked the presence, if its client has an ID. It must not be sent to clients.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    [JsonIgnore]
-    public ClientAttempt Attempt
+    internal ClientAttempt Attempt
     {
         get => Has(AttemptFlag) ? ClientAttempt.Read(_text.AsSpan(MetaStart - ClientAttempt.Bytes)) : default;
         init
@@ -199,8 +187,7 @@ public sealed class Presence
     /// <summary>The node that holds the presence.</summary>
     public NodeId Node => Replica.Node;
 
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public PresenceId Id => new(Topic, Key, Owner);
+    internal PresenceId Id => new(Topic, Key, Owner);
 
     /// <summary>For a lease, lower bounds of its holder's stamps. Later writes that changed nothing are not included.</summary>
     internal LeaseStamps Stamps
@@ -247,12 +234,10 @@ public sealed class Presence
     /// Whether this presence is newer than another presence of the same lease. The higher term wins. With equal terms the higher node wins,
     /// so that two nodes that took the lease over at the same time agree.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool IsNewerThan(Presence other) => Term != other.Term ? Term > other.Term : Node.CompareTo(other.Node) > 0;
+    internal bool IsNewerThan(Presence other) => Term != other.Term ? Term > other.Term : Node.CompareTo(other.Node) > 0;
 
     /// <summary>Sets the options that deserialize <see cref="Meta"/>. The tracker calls it before readers can see the presence.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public void UseJsonOptions(JsonSerializerOptions? options) => _jsonOptions = options;
+    internal void UseJsonOptions(JsonSerializerOptions? options) => _jsonOptions = options;
 
     public override string ToString() => $"{Topic}/{Key} ({Owner}) {Ref} @{Replica}:{Dot}";
 

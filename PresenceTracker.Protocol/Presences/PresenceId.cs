@@ -4,8 +4,7 @@ using System.Text;
 namespace PresenceTracker.Protocol.Presences;
 
 /// <summary>Identifies a presence by its topic, its key (usually a user id) and the owner that determines its lifetime.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PresenceId(string Topic, string Key, string Owner);
+internal readonly record struct PresenceId(string Topic, string Key, string Owner);
 
 /// <summary>Compares presences by topic, key and owner.</summary>
 internal sealed class PresenceIdentity : IEqualityComparer<Presence>, IAlternateEqualityComparer<PresenceId, Presence>

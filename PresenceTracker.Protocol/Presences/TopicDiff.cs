@@ -17,8 +17,7 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
     /// Presences that replaced others which look the same to readers, as after a restart of a shard. They cause no events. Code that
     /// keeps the presences of <see cref="After"/> must store these instead.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public ImmutableArray<Presence> Exchanged { get; init; } = [];
+    internal ImmutableArray<Presence> Exchanged { get; init; } = [];
 
     /// <summary>The <see cref="Exchanged"/> leases that a stopping node has handed over.</summary>
     internal ImmutableArray<LeaseMove> Moves { get; init; } = [];

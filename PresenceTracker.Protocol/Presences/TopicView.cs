@@ -54,19 +54,16 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
     public KeyPresences GetByKey(string key) => Tree.TryGet(key, out var presences) ? presences : default;
 
     /// <summary>Returns the position of a key in <see cref="Keys"/>, or null if the key is not present. O(log n).</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int? IndexOfKey(string key) => Tree.IndexOf(key);
+    internal int? IndexOfKey(string key) => Tree.IndexOf(key);
 
     /// <summary>Returns <see cref="Keys"/> from a position onwards. Skipping to that position is O(log n).</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public IEnumerable<string> KeysFrom(int index) => Tree.KeysFrom(Math.Max(0, index));
+    internal IEnumerable<string> KeysFrom(int index) => Tree.KeysFrom(Math.Max(0, index));
 
     /// <summary>
     /// Returns the keys whose <see cref="KeyPresences"/> are not equal in another snapshot of the topic, in ordinal order. If one snapshot
     /// derives from the other, the cost is O(log n) for each change between them.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public IEnumerable<string> KeysChangedSince(TopicView other) => SortedTreeComparison<KeyPresences>.DifferentKeys(other.Tree, Tree);
+    internal IEnumerable<string> KeysChangedSince(TopicView other) => SortedTreeComparison<KeyPresences>.DifferentKeys(other.Tree, Tree);
 
     /// <summary>Returns the view after the events that follow this one. Use it to follow a topic from another process.</summary>
     /// <returns>Null if an event refers to a presence that is not in the view, which means that an earlier event was missed.</returns>
@@ -99,8 +96,7 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
     }
 
     /// <summary>Returns the view without these keys. O(log n) for each, however many presences it has.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public TopicView Without(IEnumerable<string> keys)
+    internal TopicView Without(IEnumerable<string> keys)
     {
         var (editor, metaCount) = (new SortedTreeEditor<KeyPresences>(), MetaCount);
         editor.Begin(Tree);

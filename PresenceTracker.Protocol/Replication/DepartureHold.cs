@@ -8,8 +8,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// counted per second, from <c>Lookback</c> before the departure to a minute after it. The hold ends after a long pause in them, or with
 /// that minute. Thread-safe: all shards share it, because a small shard sees too few to tell a pause from the end.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DepartureHold
+internal sealed class DepartureHold
 {
     /// <summary>How long an arrival is remembered while its user's node is up, because clients notice a departure first.</summary>
     internal static readonly TimeSpan Lookback = TimeSpan.FromSeconds(LookbackSeconds);

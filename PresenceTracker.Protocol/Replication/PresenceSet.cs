@@ -11,8 +11,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// leave grace. Two kinds of presence compete, and the loser ends automatically. A <em>lease</em> expires by itself and can move to another
 /// node: the highest <em>term</em> (takeover count) wins. Among the connections (<em>attempts</em>) of one client, the latest wins.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PresenceSet
+internal sealed class PresenceSet
 {
     private readonly PresenceSetOptions _options;
     private readonly ReplicaState _self;

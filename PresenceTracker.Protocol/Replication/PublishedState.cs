@@ -11,8 +11,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// <param name="Version">The version of the last batch that was published.</param>
 /// <param name="Topics">Every topic with a presence in it.</param>
 /// <param name="Contexts">The context up to which readers see each replica.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PublishedState(ulong Version, IEnumerable<TopicView> Topics, IEnumerable<KeyValuePair<ReplicaId, ulong>> Contexts)
+internal sealed record PublishedState(ulong Version, IEnumerable<TopicView> Topics, IEnumerable<KeyValuePair<ReplicaId, ulong>> Contexts)
 {
     public static PublishedState Empty { get; } = new(0, [], []);
 
@@ -26,8 +25,7 @@ public sealed record PublishedState(ulong Version, IEnumerable<TopicView> Topics
 /// </summary>
 /// <param name="Version">The version of the shard's readable state after the batch.</param>
 /// <param name="Diffs">One diff for each topic whose visible presences changed.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ChangeBatch(ulong Version, ImmutableArray<TopicDiff> Diffs)
+internal sealed record ChangeBatch(ulong Version, ImmutableArray<TopicDiff> Diffs)
 {
     /// <summary>
     /// Local presences that ended in this batch without a caller's request, because their leave grace ended or their lease moved to another

@@ -11,8 +11,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// <param name="Cause">
 /// With <see cref="RemovalCause.Updated"/> the sequence is itself the dot of the presence's new meta.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct Removal(ulong Sequence, ulong Removed, RemovalCause Cause)
+internal readonly record struct Removal(ulong Sequence, ulong Removed, RemovalCause Cause)
 {
     /// <summary>
     /// The most bytes that a removal without text takes on the wire: a sequence, a dot and a cause as varints, with their tags and lengths.
@@ -33,8 +32,7 @@ public readonly record struct Removal(ulong Sequence, ulong Removed, RemovalCaus
 }
 
 /// <summary>Why a dot is no longer live: it was superseded by an update, or its presence left.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum RemovalCause
+internal enum RemovalCause
 {
     Updated = 0,
     Untracked = LeaveReason.Untracked,

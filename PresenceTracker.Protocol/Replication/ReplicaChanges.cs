@@ -22,8 +22,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// includes removals of dots at or below <paramref name="From"/>, so that the receiver's own log stays exact. Default (not empty) for a
 /// chunk.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaChanges(
+internal sealed record ReplicaChanges(
     ReplicaId Replica,
     ulong From,
     ulong To,
@@ -92,14 +91,12 @@ public sealed record ReplicaChanges(
 /// sends the later operations with the next chunks, so one pass of chunks is enough however much changes meanwhile. Zero if no catch-up
 /// runs.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PullPosition(ulong Context, ulong SnapshotReceivedTo, ulong SnapshotVersion);
+internal readonly record struct PullPosition(ulong Context, ulong SnapshotReceivedTo, ulong SnapshotVersion);
 
 /// <summary>
 /// The outcome of applying a <see cref="ReplicaChanges"/>. Only <see cref="Applied"/> and <see cref="Incomplete"/> touch the state.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ApplyVerdict
+internal enum ApplyVerdict
 {
     /// <summary>The message was applied, and the receiver is now as up to date on the replica as the sender.</summary>
     Applied,

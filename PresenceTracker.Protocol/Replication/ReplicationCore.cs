@@ -14,8 +14,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// a rebuild: it gets the node's own presences back (the replay), learns which nodes are up, and catches up with them. Until that completes
 /// or times out, writes are queued and readers keep the old state.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReplicationCore
+internal sealed class ReplicationCore
 {
     private readonly ReplicationOptions _options;
     private readonly LeaseClock _clock;

@@ -9,8 +9,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// The core is the state machine, without I/O, that holds one shard (a share of the topics). An epoch is one run of a shard, until it
 /// restarts. A replica is the data that one epoch on one node writes. A lease is a presence that expires unless it is renewed.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record ReplicationEffect : IPartMessage
+internal abstract record ReplicationEffect : IPartMessage
 {
     private ReplicationEffect() { }
 
@@ -67,8 +66,7 @@ public abstract record ReplicationEffect : IPartMessage
 }
 
 /// <summary>The timers of the replication core. Each carries a token, so that the core can recognize a stale timer.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record ReplicationTimer(ulong Token)
+internal abstract record ReplicationTimer(ulong Token)
 {
     /// <summary>The batched local changes must be sent to the peers.</summary>
     public sealed record FlushDue(ulong Token) : ReplicationTimer(Token);

@@ -5,8 +5,7 @@ namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>An input of <see cref="ReplicationCore"/>, the state machine of one shard's presences, which answers with effects.</summary>
 /// <remarks>An epoch is one run of a shard. After a crash, the next epoch asks for its local presences and the live nodes again.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record ReplicationInput : IPartMessage
+internal abstract record ReplicationInput : IPartMessage
 {
     private ReplicationInput() { }
 
@@ -73,8 +72,7 @@ public abstract record ReplicationInput : IPartMessage
 
 /// <summary>A local presence of the previous epoch, as <see cref="Node.OwnersPart"/> has stored it.</summary>
 /// <param name="IsDisconnected">Whether its connection is lost, so that it stays listed only for the leave grace.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ReplayedPresence(Presence Presence, bool IsDisconnected)
+internal readonly record struct ReplayedPresence(Presence Presence, bool IsDisconnected)
 {
     /// <summary>Null for other owners.</summary>
     internal HeldLease? Lease { get; init; }

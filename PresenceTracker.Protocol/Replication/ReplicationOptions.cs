@@ -2,8 +2,7 @@ namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>The options of one shard's replication core.</summary>
 /// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicationOptions
+internal sealed record ReplicationOptions
 {
     /// <summary>The limits of the presence set.</summary>
     public PresenceSetOptions Set { get; init; } = new();
@@ -61,8 +60,7 @@ public sealed record ReplicationOptions
 }
 
 /// <summary>The limits of one shard's presence set.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PresenceSetOptions
+internal sealed record PresenceSetOptions
 {
     /// <summary>
     /// The cluster's shard count. A peer's message is malformed if it names a topic of another shard. Default null: a standalone set, which

@@ -5,8 +5,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// lives outside the shard and survives its crashes, so no epoch is used twice.
 /// </summary>
 /// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ShardIdentity(NodeId node, int shard)
+internal sealed class ShardIdentity(NodeId node, int shard)
 {
     // Three crashes in ten seconds mean that the error is not transient. Another restart would only hide it.
     private const int CrashesMax = 2;

@@ -9,8 +9,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// hold it. <c>Ref</c> is the unique id that the new version of the presence gets. The leave grace is how long a presence stays listed
 /// after its connection is lost.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record WriteOperation(PresenceId Id)
+internal abstract record WriteOperation(PresenceId Id)
 {
     /// <summary>The prefix of the id of every owner that is a lease.</summary>
     public const string LeasePrefix = "lease:";
@@ -138,8 +137,7 @@ internal sealed record Predecessor(Presence Copy)
 
 /// <summary>The outcome of one <see cref="WriteOperation"/>.</summary>
 /// <param name="Presence">The local presence after the operation; null if there is none, or if the operation did not apply to it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct WriteResult(TrackResult Result, Presence? Presence)
+internal readonly record struct WriteResult(TrackResult Result, Presence? Presence)
 {
     /// <summary>Null unless that presence is a lease.</summary>
     internal HeldLease? Lease { get; init; }

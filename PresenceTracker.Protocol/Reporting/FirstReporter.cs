@@ -7,8 +7,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// earlier reports. Of nodes that start together, only the oldest should do so. The others therefore wait until it has registered as a
 /// reporter before they start their <see cref="ReportingCore"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class FirstReporter
+internal static class FirstReporter
 {
     /// <summary>The longest wait. The older members may not have the handler at all.</summary>
     public static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(2);

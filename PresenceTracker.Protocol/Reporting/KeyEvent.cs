@@ -3,8 +3,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <summary>A change of one presence to report to a webhook or handler, and whether its key (user) entered or left the topic.</summary>
 /// <param name="ChangesKey">Whether this is the key's first join or last leave in the topic.</param>
 /// <param name="At">When this node saw the change, in Unix milliseconds.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct KeyEvent(PresenceEvent Change, bool ChangesKey, long At)
+internal readonly record struct KeyEvent(PresenceEvent Change, bool ChangesKey, long At)
 {
     // The objects of a presence, of its id and of the queue entry, rounded up.
     private const int OverheadBytes = 300;

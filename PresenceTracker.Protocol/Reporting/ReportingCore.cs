@@ -19,8 +19,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// leave too, whoever is assigned the topic by then. For example, a node that sent "Ann left" during a partition sends "Ann joined" when it
 /// sees her again, because the nodes that never lost her see no change. <c>FollowAllKeys</c> follows every key, with unique ids.</para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReportingCore
+internal sealed class ReportingCore
 {
     /// <summary>The topic in which the reporters list themselves.</summary>
     internal const string Topic = "presence:handlers";

@@ -2,8 +2,7 @@ namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>An action that the caller of <see cref="ReportingCore"/> must execute. The set of subtypes is closed.</summary>
 /// <remarks>A reporter is a node that sends events to the receiver, a webhook or handler that the cluster shares.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record ReportingEffect
+internal abstract record ReportingEffect
 {
     private ReportingEffect() { }
 
@@ -30,8 +29,7 @@ public abstract record ReportingEffect
 }
 
 /// <summary>Why a node must reset the receiver's whole list of keys (users), instead of resending only the keys that are wrong.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ResetCause
+internal enum ResetCause
 {
     /// <summary>No other reporter was running when this one started.</summary>
     FirstReporter,

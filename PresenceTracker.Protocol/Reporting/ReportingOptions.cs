@@ -8,8 +8,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <param name="Owner">The owner of those presences. No client can use it, so none can pose as a reporter.</param>
 /// <param name="ShardCount">Each shard has its own queue, with one batch in flight.</param>
 /// <param name="ProtocolPeriod">The period of the failure detector, from which the time windows are derived.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReportingOptions(string Name, string Owner, int ShardCount, TimeSpan ProtocolPeriod)
+internal sealed record ReportingOptions(string Name, string Owner, int ShardCount, TimeSpan ProtocolPeriod)
 {
     /// <summary>The maximum number of new events in a batch.</summary>
     public const int BatchMax = 100;

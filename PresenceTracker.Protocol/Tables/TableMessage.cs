@@ -6,8 +6,7 @@ namespace PresenceTracker.Protocol.Tables;
 /// <summary>
 /// A message between the copies of a replicated table (bans or last-seen times) on two nodes. Each subtype is part of the wire format.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record TableMessage
+internal abstract record TableMessage
 {
     private TableMessage() { }
 
@@ -23,20 +22,16 @@ public abstract record TableMessage
 /// <param name="To">The process id of the receiver. Another process at the same address ignores the page.</param>
 /// <param name="Number">Identifies the page in its acknowledgement.</param>
 /// <param name="IsLast">Whether the receiver now has everything that the sender had when it built the page.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TablePage<TKey, TValue>(ulong To, ulong Number, ImmutableArray<KeyValuePair<TKey, TValue>> Rows, bool IsLast);
+internal sealed record TablePage<TKey, TValue>(ulong To, ulong Number, ImmutableArray<KeyValuePair<TKey, TValue>> Rows, bool IsLast);
 
 /// <summary>The input for a message that has arrived from another node.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TableMessageReceived(NodeId From, TableMessage Message) : IPartMessage;
+internal sealed record TableMessageReceived(NodeId From, TableMessage Message) : IPartMessage;
 
 /// <summary>The effect that sends a message to another node's copy of the table. The message may be lost.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SendTableMessage(NodeId To, TableMessage Message);
+internal sealed record SendTableMessage(NodeId To, TableMessage Message);
 
 /// <summary>The limits of a page.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PageLimits
+internal sealed record PageLimits
 {
     /// <summary>The most rows in a page that any node accepts.</summary>
     public const int RowsMaxOfProtocol = 1_000;

@@ -1,8 +1,7 @@
 namespace PresenceTracker.Protocol.Tables;
 
 /// <summary>Wall-clock times as the tables store them: units of 100 ns since the year 1, in UTC.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class UtcTicks
+internal static class UtcTicks
 {
     /// <summary>The end of the year 9999.</summary>
     public const long Max = 3_155_378_975_999_999_999;

@@ -6,8 +6,7 @@ namespace PresenceTracker.Protocol.Time;
 /// </summary>
 /// <remarks>Only instants of one node can be compared. A <see cref="LeaseStamp"/> has a meaning on every node.</remarks>
 /// <param name="Ticks">Ticks of 100 ns since an arbitrary start.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct MonotonicTime(long Ticks) : IComparable<MonotonicTime>
+internal readonly record struct MonotonicTime(long Ticks) : IComparable<MonotonicTime>
 {
     public static MonotonicTime operator +(MonotonicTime time, TimeSpan span) => new(time.Ticks + span.Ticks);
 

@@ -12,8 +12,7 @@ namespace PresenceTracker.Protocol.Topology;
 /// Not thread-safe: one actor owns it. Nodes need not switch at the same time. A node in full-mesh mode may miss a broadcast, and periodic
 /// gossip repairs that. After a node returns to the full mesh, it still forwards the broadcasts of others for a while.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TopologyCore
+internal sealed class TopologyCore
 {
     private readonly TopologyOptions _options;
     private readonly Prng _prng;

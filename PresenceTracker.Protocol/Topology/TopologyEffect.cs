@@ -7,8 +7,7 @@ namespace PresenceTracker.Protocol.Topology;
 /// An action that <see cref="TopologyCore"/> asks its caller to execute. That state machine decides whether this node talks to all others
 /// (full mesh) or, in a large cluster, only to a few neighbors (the overlay), which forward its broadcasts to all nodes.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record TopologyEffect
+internal abstract record TopologyEffect
 {
     private TopologyEffect() { }
 
@@ -41,8 +40,7 @@ public abstract record TopologyEffect
 }
 
 /// <summary>A timer of the core. The caller passes it back unchanged when it is due.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record TopologyTimer
+internal abstract record TopologyTimer
 {
     private TopologyTimer() { }
 

@@ -6,8 +6,7 @@ namespace PresenceTracker.Protocol.Topology;
 /// <summary>
 /// Sets the cluster size above which nodes talk only to their neighbors, and the options of the overlay that they then form.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TopologyOptions
+internal sealed record TopologyOptions
 {
     /// <summary>
     /// Above this many nodes, a node talks only to its neighbors in the overlay. Below four fifths of it, the node talks to all again. At

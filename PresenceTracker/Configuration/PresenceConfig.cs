@@ -93,7 +93,7 @@ public static class PresenceConfig
     /// section can contain any setting from <c>reference.conf</c>, in kebab case or Pascal case.
     /// </summary>
     /// <exception cref="PresenceConfigurationException">The section contains unknown keys. The exception lists all of them.</exception>
-    public static Config FromSection(IConfiguration section)
+    internal static Config FromSection(IConfiguration section)
     {
         List<ConfigurationFault> faults = [];
         var values = new SectionSource(new OptionNames(ReferenceSetting.Keys), faults).Read(section);
@@ -109,7 +109,7 @@ public static class PresenceConfig
     /// The tracker never changes these settings. They affect everything else in the system, and most are read before extensions load.
     /// </remarks>
     /// <param name="config">The configuration of the running system, including Akka's defaults.</param>
-    public static ImmutableArray<SettingDifference> DifferencesFrom(Config config) =>
+    internal static ImmutableArray<SettingDifference> DifferencesFrom(Config config) =>
         [.. RemotingSetting.All.Select(setting => setting.DifferenceIn(config)).OfType<SettingDifference>()];
 
     /// <summary>Reads a boolean setting. Reports an error and returns false if the value is invalid.</summary>

@@ -3,7 +3,7 @@ using System.Text;
 namespace PresenceTracker.Configuration;
 
 // Checks the arguments of calls against the configured limits.
-public sealed partial class PresenceSettings
+internal sealed partial class PresenceSettings
 {
     // This key would pollute the prototype in JavaScript clients that keep presences in a plain object, as older Phoenix clients do.
     private const string PrototypeKey = "__proto__";

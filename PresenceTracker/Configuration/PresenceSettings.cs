@@ -8,7 +8,7 @@ namespace PresenceTracker.Configuration;
 /// <summary>
 /// The validated settings of a node. Immutable and thread-safe. See <c>reference.conf</c> for the key and the effects of each setting.
 /// </summary>
-public sealed partial class PresenceSettings
+internal sealed partial class PresenceSettings
 {
     // Leaves part of the protocol period for the indirect probes.
     private const double ProbeShareMax = 0.9;

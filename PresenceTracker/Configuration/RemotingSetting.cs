@@ -123,7 +123,7 @@ internal sealed record RemotingSetting(
 /// <param name="Value">The current value.</param>
 /// <param name="Recommended">The value used in actor systems that PresenceTracker creates.</param>
 /// <param name="Consequence">The effect of keeping the current value.</param>
-public sealed record SettingDifference(string Key, string Value, string Recommended, string Consequence)
+internal sealed record SettingDifference(string Key, string Value, string Recommended, string Consequence)
 {
     public override string ToString() => $"{Key} is {Value} instead of {Recommended}: {Consequence}";
 }

@@ -4,7 +4,7 @@ using System.Text.Json;
 namespace PresenceTracker.Handlers;
 
 /// <summary>Writes events in the JSON format of webhooks and of the HTTP API's event stream.</summary>
-public static class EventJson
+internal static class EventJson
 {
     /// <summary>
     /// Writes one event as an object with <c>id</c>, <c>event</c> (<c>joined</c>, <c>updated</c> or <c>left</c>), <c>topic</c>, <c>key</c>,

@@ -99,7 +99,7 @@ public abstract record Owner
     /// <c>PT30S</c>.
     /// </summary>
     /// <exception cref="LimitExceededException">The duration cannot be parsed, or is out of range.</exception>
-    public static Owner ParseLease(string duration, string name = "http")
+    internal static Owner ParseLease(string duration, string name = "http")
     {
         ArgumentNullException.ThrowIfNull(duration);
         return TimeText.Parse(duration) is { } time && time >= LeaseOwner.DurationMin && time <= LeaseOwner.DurationMax

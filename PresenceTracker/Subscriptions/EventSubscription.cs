@@ -37,7 +37,7 @@ public sealed class EventSubscription : IAsyncDisposable
         _snapshot ?? throw new InvalidOperationException("The snapshot is no longer available, because TakeSnapshot was called.");
 
     /// <inheritdoc cref="Subscription{TState,TDiff}.TakeSnapshot"/>
-    public IReadOnlyList<TopicView> TakeSnapshot()
+    internal IReadOnlyList<TopicView> TakeSnapshot()
     {
         var snapshot = Snapshot;
         _snapshot = null;

@@ -63,7 +63,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
     /// Returns <see cref="Snapshot"/> and releases the subscription's reference to it, to save memory in a long-lived subscription.
     /// </summary>
     /// <exception cref="InvalidOperationException">This method has already been called.</exception>
-    public TState TakeSnapshot()
+    internal TState TakeSnapshot()
     {
         var snapshot = Snapshot;
         _snapshot = null;

@@ -4,8 +4,7 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 /// Decides how much longer a stalled node waits before it takes silence for a failure. A node is stalled while it reads its connections
 /// late, because of a blocked or saturated thread pool, or a pause. A missing answer may then be in its receive buffer. Not thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReadDelay
+internal sealed class ReadDelay
 {
     /// <summary>The shortest delay that counts as a stall. It is just below the default probe timeout.</summary>
     public static readonly TimeSpan Min = TimeSpan.FromMilliseconds(400);

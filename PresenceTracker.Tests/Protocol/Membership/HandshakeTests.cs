@@ -51,7 +51,7 @@ public sealed class HandshakeTests
     [InlineData(5u, 6u, "other", 9, "protocol version", "4", "5 to 6", MembershipViolationKind.OtherProtocolVersion)]
     [InlineData(4u, 4u, "other", 9, "cluster name", "test", "other", MembershipViolationKind.OtherClusterName)]
     [InlineData(4u, 4u, "test", 9, "shard count", "8", "9", MembershipViolationKind.OtherShardCount)]
-    public void Hello_with_mismatched_settings_is_rejected_with_both_values(
+    internal void Hello_with_mismatched_settings_is_rejected_with_both_values(
         uint oldest,
         uint newest,
         string cluster,

@@ -9,7 +9,7 @@ namespace PresenceTracker.Tests.Protocol.Membership;
 public sealed class RecordCheckTests
 {
     // Invalid addresses, counters that cannot be raised any further, and invalid lists of shard restarts (epochs) for a node with 8 shards.
-    public static TheoryData<NodeRecord> MalformedRecords() =>
+    public static TheoryData<object> MalformedRecords() =>
         [
             Record(new NodeId("", new Incarnation(1, 1))),
             Record(new NodeId("b", new Incarnation(1, 1))),
@@ -30,7 +30,7 @@ public sealed class RecordCheckTests
 
     [Theory]
     [MemberData(nameof(MalformedRecords))]
-    public void Malformed_record_is_a_violation_and_changes_nothing(NodeRecord record)
+    internal void Malformed_record_is_a_violation_and_changes_nothing(NodeRecord record)
     {
         AssertMalformed([
             new MembershipMessage.Hello(record, OwnAddress, ProtocolVersions.Own, "test", 8),

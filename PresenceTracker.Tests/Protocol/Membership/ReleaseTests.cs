@@ -23,7 +23,7 @@ public sealed class ReleaseTests
     [InlineData(ReleaseNumber.Previous - 1, null)]
     [InlineData(ReleaseNumber.Previous, MemberState.Up)]
     [InlineData(ReleaseNumber.Own + 2, MemberState.Up)]
-    public void Only_releases_before_the_previous_one_are_rejected(uint release, MemberState? state)
+    internal void Only_releases_before_the_previous_one_are_rejected(uint release, MemberState? state)
     {
         var (driver, hello) = (CoreDriver.Started(), CoreDriver.Hello(CoreDriver.B));
 

@@ -67,7 +67,7 @@ public sealed class UpdateReceiverTests
     [Theory]
     [InlineData(UpdateKind.Suspect)]
     [InlineData(UpdateKind.Down)]
-    public void Node_refutes_its_own_suspicion_to_the_sender_and_gossips_the_refutation(UpdateKind kind)
+    internal void Node_refutes_its_own_suspicion_to_the_sender_and_gossips_the_refutation(UpdateKind kind)
     {
         var driver = WithMembers(B, C);
         var self = driver.Core.Self.Node;

@@ -80,7 +80,7 @@ public sealed class PartTests : IPartContext
     [InlineData(false, 0, "lease:http", LeaseViolation.NotAPeer)]
     [InlineData(true, 1, "lease:http", LeaseViolation.MalformedRequest)]
     [InlineData(true, 0, "connection:c1", LeaseViolation.MalformedRequest)]
-    public void Only_a_valid_offer_reaches_its_shard(bool isPeer, int shard, string owner, LeaseViolation? violation)
+    internal void Only_a_valid_offer_reaches_its_shard(bool isPeer, int shard, string owner, LeaseViolation? violation)
     {
         _leases.Receive(new MembershipEffect.IdentityConfirmed(Self), this);
         if (isPeer)

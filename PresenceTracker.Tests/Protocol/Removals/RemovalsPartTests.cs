@@ -26,7 +26,9 @@ public sealed class RemovalsPartTests : IPartContext
         Notify(new MembershipEffect.NodeUp(Peer));
     }
 
-    public MonotonicTime Now { get; private set; }
+    MonotonicTime IPartContext.Now => Now;
+
+    private MonotonicTime Now { get; set; }
 
     private IEnumerable<RemovalRequest> Sent =>
         _effects.OfType<LeaseEffect.SendMessage>().Select(send => send.Message).OfType<RemovalRequest>();
