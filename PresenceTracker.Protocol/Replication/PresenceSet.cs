@@ -260,7 +260,8 @@ internal sealed class PresenceSet
     private TrackResult TrackAgain(Presence existing, WriteOperation.Track track, TimeSpan trackedAt)
     {
         // This cancels a running leave grace. The owner has then connected again, which an earlier removal must not undo.
-        if (Listing.Release(existing))
+        // The same holds for a repeated track, but not for an upsert, which is also how owners change their metas.
+        if (Listing.Release(existing) || !track.OrUpdate)
             existing.TrackedAt = trackedAt;
         var grace = track is { OrUpdate: true, IsLease: true } ? track.LeaveGrace : existing.LeaveGrace;
         if (track.IsInvisible is { } isInvisible && isInvisible != existing.IsInvisible)

@@ -124,6 +124,27 @@ public sealed class MissedRemovalTests : LeaseClusterTest
     }
 
     [Fact]
+    public async Task A_missed_removal_spares_a_repeated_track_but_not_a_new_meta()
+    {
+        var (a, _, isolated) = await StartAsync();
+        await Time.RunAsync(isolated.TrackAsync(Room, "bob", OldPage));
+        await Time.RunAsync(isolated.TrackAsync(Room, "bob", NewPage));
+
+        using (Partition(isolated))
+        {
+            await Time.AdvanceAsync(Seconds(15));
+            await Time.RunAsync(a.UntrackKeyAsync(Room, "bob"));
+            await Time.AdvanceAsync(AtOnce);
+            await Time.RunAsync(isolated.TrackAsync(Room, "bob", NewPage));
+            await Time.RunAsync(isolated.TrackOrUpdateAsync(Room, "bob", OldPage, new { typing = true }));
+        }
+
+        await Time.UntilAsync(AreAllUp);
+        await Time.AdvanceAsync(Seconds(10));
+        Assert.All(Nodes, node => Assert.Equal([NewPage.Id], node.GetByKey("bob").Select(one => one.Owner)));
+    }
+
+    [Fact]
     public async Task A_kick_whose_answer_is_lost_disconnects_once()
     {
         var (a, b, _) = await StartAsync();
