@@ -245,6 +245,6 @@ internal sealed partial class AccessPolicy(
             : refusal;
     }
 
-    [LoggerMessage(3005, LogLevel.Warning, "Rejected a presence client: {Reason} {Rule}. Each reason is logged at most once a minute")]
+    [LoggerMessage(3008, LogLevel.Warning, "Rejected a presence client: {Reason} {Rule}. Each reason is logged at most once a minute")]
     private partial void LogMissingRule(string reason, string rule);
 }
