@@ -31,7 +31,7 @@ internal sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCou
     internal LeaseClock Clock { get; init; } = new();
 
     /// <summary>It shares this part's mailbox.</summary>
-    internal RemovalsPart Removals { get; init; } = null!;
+    public required RemovalsPart Removals { get; init; }
 
     public void Receive(object message, IPartContext context)
     {

@@ -26,7 +26,7 @@ public sealed class HostingTests
         var tracker = host.Services.GetRequiredService<Tracker>();
         Assert.Same(tracker, host.Services.GetRequiredService<PresenceNode>().Tracker);
         await tracker.Ready.InTime();
-        await tracker.TrackAsync(Room, "alice", Owner.Lease(TimeSpan.FromMinutes(1)));
+        await tracker.TrackAsync(Room, "alice", Owner.Connection("c1"));
         Assert.Equal(PresenceEventKind.Joined, (await subscription.NextEventAsync()).Kind);
         await host.StopAsync().InTime();
 

@@ -57,8 +57,8 @@ public sealed class InvisibleTests() : SeveralNodesTest(count: 2, "akka.loglevel
         Assert.Empty(A.ListInvisible(Room));
         Assert.Equal(vanishedAt, A.LastSeen("ann"));
 
-        await A.TrackInvisibleAsync("room:2", "ann", Lease);
-        await Expect.UntilAsync(() => B.ListInvisible("room:2").Contains("ann"), "the lease");
+        await A.TrackInvisibleAsync("room:2", "ann", Owner.Connection("c2"));
+        await Expect.UntilAsync(() => B.ListInvisible("room:2").Contains("ann"), "the presence");
         var beforeShutdown = DateTimeOffset.UtcNow;
         await A.LeaveAsync();
         await Expect.UntilAsync(() => B.InvisibleTopics().Count == 0, "the node's presences to end");

@@ -1,6 +1,7 @@
 using PresenceTracker.Actors;
 using PresenceTracker.Protocol;
 using PresenceTracker.Protocol.Handovers;
+using PresenceTracker.Protocol.Removals;
 
 namespace PresenceTracker.Tests.Protocol.NodeParts;
 
@@ -16,7 +17,10 @@ public sealed class PartTests : IPartContext
     private static readonly PresenceId Lease = new("room:1", "alice", "lease:http");
     private static readonly LeaseOptions Options = new() { ServingMax = 2, CallsMax = 1 };
 
-    private readonly LeasesPart _leases = new(Options, Self, shardCount: 1, () => "ref");
+    private readonly LeasesPart _leases = new(Options, Self, shardCount: 1, () => "ref")
+    {
+        Removals = new(Options, shardCount: 1, new LeaseClock(), new RememberedRemovals(default), new(new NodeDirectory(Self))),
+    };
     private readonly List<Part> _recipients = [];
     private readonly List<object> _messages = [];
     private readonly List<object> _effects = [];

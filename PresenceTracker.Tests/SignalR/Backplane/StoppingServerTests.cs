@@ -38,7 +38,7 @@ public sealed class StoppingServerTests : WebServerTest
         var first = DisposeAfterTest(await HubServer.StartAsync(null, signalR => signalR.AddPresenceBackplane()));
         var second = DisposeAfterTest(await HubServer.StartAsync(first, signalR => signalR.AddPresenceBackplane()));
         var ann = DisposeAfterTest(await EchoClient.ConnectAsync(first));
-        await second.Tracker.TrackAsync("room:1", "bot", Owner.Lease(TimeSpan.FromHours(1)));
+        await second.Tracker.TrackAsync("room:1", "bot", Owner.Connection("bot"));
         await Expect.UntilAsync(() => first.Tracker.IsOnline("bot"), "the join");
 
         second.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();

@@ -58,6 +58,7 @@ public sealed class CustomHubTests()
         await using var app = builder.Build();
         app.MapPresenceHub();
         await app.StartAsync();
+        await app.Services.GetRequiredService<Tracker>().Ready.InTime();
 
         await using var alice = await SignalRClient.ConnectAsync(new Uri(new Uri(app.Urls.Single()), "/hubs/presence"));
         await alice.JoinAndReadStateAsync(Room, "alice");

@@ -115,7 +115,7 @@ public sealed class MisbehavingClientTests : WebServerTest
         using var lines = new StringContent(
             """
             {"topic":"room:2","key":"__proto__","meta":{}}
-            no JSON
+            {"topic":"room:2"}
             {"topic":"room:2","key":"eve","meta":{}}
             """
         );
