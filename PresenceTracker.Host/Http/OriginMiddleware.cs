@@ -28,9 +28,13 @@ internal sealed partial class OriginMiddleware(RequestDelegate next, HostSetting
     }
 
     public Task InvokeAsync(HttpContext context) =>
-        IsGuarded(context.Request) && RequestOrigin.ForeignOf(context.Request) is { } origin && !settings.AllowsOrigin(origin)
+        IsGuarded(context.Request) && RequestOrigin.ForeignOf(context.Request) is { } origin && !Allows(origin, context.Request)
             ? RejectAsync(context, origin)
             : next(context);
+
+    // Only AllowedHosts protects a server without credentials from DNS rebinding, and it does not check a forwarded host.
+    private bool Allows(string origin, HttpRequest request) =>
+        settings.AllowsOrigin(origin) || (settings is not { ApiKey: null, Tokens: null } && RequestOrigin.IsForwarded(origin, request));
 
     private Task RejectAsync(HttpContext context, string origin)
     {

@@ -43,6 +43,18 @@ public sealed class ReverseProxyTests : WebServerTest
         }
     }
 
+    [Theory]
+    [InlineData("X-Forwarded-Host", "presence.example")]
+    [InlineData("Forwarded", "for=192.0.2.1;host=presence.example")]
+    public async Task A_server_with_a_key_accepts_its_own_pages_behind_a_proxy_that_rewrites_the_host(string header, string value)
+    {
+        var node = DisposeAfterTest(await HostNode.StartAsync("--api-key", "secret"));
+        (string, string)[] headers = [(header, value), ("Authorization", "Bearer secret")];
+
+        Assert.Equal(HttpStatusCode.OK, await PostAsync(node, Negotiate, [("Origin", "https://presence.example"), .. headers]));
+        Assert.Equal(HttpStatusCode.Forbidden, await PostAsync(node, Negotiate, [("Origin", "https://other.example"), .. headers]));
+    }
+
     /// <summary>A tunnel such as that of GitHub Codespaces rewrites both the host and the origin to the local address.</summary>
     [Theory]
     [InlineData(false)]
