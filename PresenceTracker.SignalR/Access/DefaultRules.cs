@@ -102,7 +102,7 @@ internal sealed record DefaultRules(PresenceHubOptions Options)
 
     /// <param name="isDecided">Whether the authorizer has its own rule about topics, which a user's status must not undermine.</param>
     public PresenceAccess CheckStatus(PresenceCaller caller, bool isDecided) =>
-        !Admits(caller) ? CheckCaller(caller)
+        !Admits(caller) ? Anonymous("To show any user's status to anyone, set options.AllowAnonymous = true and add options.AllowStatus()")
         : Options.AllowsStatus || Trust == Trust.Backend || !(HasIdentity || isDecided) ? PresenceAccess.Allowed
         : Refuse(
             PresenceErrorCode.Forbidden,
@@ -113,11 +113,12 @@ internal sealed record DefaultRules(PresenceHubOptions Options)
     private static bool MatchesAny(IEnumerable<string> patterns, string topic, string? user) =>
         patterns.Any(pattern => TopicPattern.Matches(pattern, topic, user));
 
-    private static PresenceAccess Closed(string topic) =>
+    private PresenceAccess Closed(string topic) =>
         Refuse(
             PresenceErrorCode.Forbidden,
             "This topic is not open to clients.",
-            $"If clients may use the topic, add options.AllowTopics(\"{Excerpt.Of(topic)}\") to AddSignalR().AddPresence, "
+            (IsGuarded(topic) ? "Your own hub or a private channel can use this topic, and opening it bypasses their checks. " : "")
+                + $"If clients may use the topic, add options.AllowTopics(\"{Excerpt.Of(topic)}\") to AddSignalR().AddPresence, "
                 + "or a prefix that ends in *. On the standalone server, the topic needs a user token or the API key"
         );
 

@@ -89,6 +89,50 @@ public sealed class DefaultAccessTests : WebServerTest
         await (await ConnectAsync(app, user: null)).AssertRejectedAsync(Closed, "Watch", "tenant:1");
     }
 
+    [Theory]
+    [InlineData("all topics")]
+    [InlineData("all topics public")]
+    [InlineData("rule for joining")]
+    public async Task Topics_that_a_selector_chooses_are_closed_to_a_rule_that_does_not_name_them(string rule)
+    {
+        var app = await StartWithUsersAsync(signalR =>
+        {
+            signalR.AddPresence<OwnHub>(users => users.TopicSelector = _ => "tenant:1");
+            _ = rule switch
+            {
+                "all topics" => signalR.AddPresence(options => options.AllowTopics("*")).Services,
+                "all topics public" => signalR.AddPresence(options => options.AllowAnonymousReads("*")).Services,
+                _ => signalR.Services.AddPresenceAuthorizer<GuestRules>(),
+            };
+        });
+
+        await (await ConnectAsync(app, "bob")).AssertRejectedAsync(Closed, "Watch", "tenant:1");
+
+        Assert.Contains("bypasses", Assert.Single(app.Log.Entries).Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_named_topic_is_open_in_an_application_with_a_selector()
+    {
+        var app = await StartWithUsersAsync(signalR =>
+            signalR.AddPresence<OwnHub>(users => users.TopicSelector = _ => "tenant:1").AddPresence(options => options.AllowTopics("doc:*"))
+        );
+
+        await (await ConnectAsync(app, "bob")).JoinAsync("doc:1", "bob");
+
+        Assert.Single(app.Tracker.List("doc:1"));
+    }
+
+    [Fact]
+    public async Task The_log_names_the_rules_that_an_anonymous_status_lookup_lacks()
+    {
+        var app = await StartWithUsersAsync(signalR => signalR.AddPresence(options => options.AllowStatus()));
+
+        await (await ConnectAsync(app, user: null)).AssertRejectedAsync(NeedsUser, "IsOnline", (object)new[] { "ann" });
+
+        Assert.Contains("AllowAnonymous = true", Assert.Single(app.Log.Entries).Text, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task An_own_hub_needs_no_list_of_topics_and_gives_anonymous_clients_nothing()
     {
