@@ -42,8 +42,7 @@ internal sealed class AccessStartupCheck(IServiceProvider services) : IStartupFi
         !ServesBackends(endpoint) && endpoint.Metadata.GetMetadata<ClientEndpointAttribute>() is not null;
 
     private string? FindMissingKey() =>
-        PresenceEndpoints.Of(services).HasApiServices
-        && services.GetRequiredService<IOptions<PresenceApiOptions>>().Value.ApiKey is null
+        services.GetRequiredService<IOptions<PresenceApiOptions>>().Value.ApiKey is null
         && !BackendAccess.MayOmitKey(services, endpoint: null)
         && Endpoints.FirstOrDefault(each => ServesBackends(each) && !BackendAccess.RequiresRoleOrPolicy(each)) is { } open
             ? $"The presence route {RouteOf(open)} is for backends, but PresenceApiOptions.ApiKey is not set. Check that the key's secret "
@@ -63,7 +62,7 @@ internal sealed class AccessStartupCheck(IServiceProvider services) : IStartupFi
             return null;
 
         return $"Clients of the presence route {closed} can use no topic. Name their topics, as in "
-            + "AddPresence(options => options.AllowTopics(\"room:*\")), or register an authorizer that overrides MayAccessTopicAsync."
+            + "AddPresence(options => options.AllowTopics(\"ticket:*\")), or register an authorizer that overrides MayAccessTopicAsync."
             + (
                 rules is { HasApiKey: true, HasUsers: false }
                     ? " The application has an API key but no authentication, so also set options.AllowAnonymous = true. "

@@ -6,9 +6,6 @@ namespace PresenceTracker.SignalR.Access;
 /// <summary>What an application serves besides hubs, for <see cref="AccessStartupCheck"/>. Stored as options.</summary>
 internal sealed class PresenceEndpoints
 {
-    /// <summary>Whether <c>AddPresenceApi</c> has been called, without which there is no API key to miss.</summary>
-    public bool HasApiServices { get; set; }
-
     /// <summary>Whether users can connect where SignalR's <c>IUserIdProvider</c> does not apply.</summary>
     public bool HasUsersOutsideHubs { get; set; }
 

@@ -28,7 +28,6 @@ public static class PresenceApiServiceCollectionExtensions
         services.TryAddSingleton<EventStreamSlots>();
         SessionRegistry.AddTo(services);
         DrainService.AddTo(services);
-        services.Configure<PresenceEndpoints>(endpoints => endpoints.HasApiServices = true);
         services.AddHostedService<RuntimeNotice>();
         ConnectionAuthentication.AddTo(services);
         services

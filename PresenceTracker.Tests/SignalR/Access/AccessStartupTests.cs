@@ -38,6 +38,18 @@ public sealed class AccessStartupTests : WebServerTest
     }
 
     [Fact]
+    public Task A_hub_for_backends_needs_a_key_in_an_application_without_the_HTTP_API() =>
+        AssertFailsAsync("api.ApiKey =", _ => { }, "hub for backends");
+
+    [Fact]
+    public async Task The_suggested_topics_are_not_those_of_rooms()
+    {
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => StartAsync(TestTokens.AddTo, "hub"));
+
+        Assert.DoesNotContain(new HubRoomOptions<object>().TopicPrefix, error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_named_policy_stands_in_for_the_key_but_being_authenticated_does_not()
     {
         await AssertFailsAsync("api.ApiKey =", Add, "api for users");
