@@ -6,11 +6,12 @@ namespace PresenceTracker.EndToEndTests.Host;
 /// <summary>The Host's console output, exit codes and signal handling.</summary>
 public sealed class HostProcessTests
 {
+    private const string StoreNotice = "Bans and last-seen times are stored in";
     private static readonly string Program = typeof(global::PresenceTracker.Host.HostProgram).Assembly.Location;
 
     [Fact]
     [Trait(Suite.Name, Suite.Gate)]
-    public async Task The_Host_logs_one_line_at_startup_and_exits_cleanly_on_SIGTERM()
+    public async Task The_Host_logs_its_store_and_one_line_at_startup_and_exits_cleanly_on_SIGTERM()
     {
         var (http, port) = (FreePorts.Take(), FreePorts.Take());
         await using var host = new ConsoleProcess(
@@ -18,6 +19,7 @@ public sealed class HostProcessTests
             ["--urls", $"http://127.0.0.1:{http}", "--node-port", $"{port}", "--cluster-name", "mine"]
         );
 
+        Assert.Contains(StoreNotice, await host.NextLineAsync(), StringComparison.Ordinal);
         var line = await host.NextLineAsync();
 
         Assert.Matches(
@@ -66,6 +68,7 @@ public sealed class HostProcessTests
         await using var host = new ConsoleProcess("env", [.. variables, "dotnet", image.Program]);
 
         // If an empty variable had cleared the log level, the first line would come from ASP.NET Core.
+        Assert.Contains(StoreNotice, await host.NextLineAsync(), StringComparison.Ordinal);
         Assert.Matches("serves http://127.0.0.1:[0-9]+; it is node 127.0.0.1:[0-9]+ of cluster mine", await host.NextLineAsync());
     }
 

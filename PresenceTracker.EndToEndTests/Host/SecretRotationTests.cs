@@ -70,6 +70,7 @@ public sealed class SecretRotationTests : IAsyncLifetime
             await RotateAsync(host, "new", previous: null, "Removed --previous-", count: 3);
         await end.CancelAsync();
         await traffic;
+        Array.ForEach(hosts, host => UseApiKey(host, "new"));
 
         var (newcomer, outdated) = (Launch("new", previous: null), Launch("old", previous: null));
         await newcomer.ReadyAsync();
@@ -92,6 +93,9 @@ public sealed class SecretRotationTests : IAsyncLifetime
 
     private static string Secret(string name, string generation) =>
         Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(name + generation)));
+
+    private static void UseApiKey(HostProcess host, string generation) =>
+        host.Http.DefaultRequestHeaders.Authorization = new("Bearer", Secret("API_KEY", generation));
 
     private static async Task<HttpStatusCode> PutAsync(HostProcess host, string key, string generation)
     {
@@ -116,6 +120,7 @@ public sealed class SecretRotationTests : IAsyncLifetime
                 Variables = WriteFiles(_hosts.Count, current, previous),
             }
         );
+        UseApiKey(host, current);
         _hosts.Add(host);
         return host;
     }
