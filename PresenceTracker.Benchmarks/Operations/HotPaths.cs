@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using BenchmarkDotNet.Attributes;
 using Google.Protobuf;
 using PresenceTracker.Benchmarks.Scenarios;

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using PresenceTracker.Protocol.Logins;
 
 namespace PresenceTracker.Protocol.Presences;

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace PresenceTracker;
 
 /// <summary>
@@ -13,10 +11,6 @@ namespace PresenceTracker;
 /// </param>
 public sealed record HoldersResult(int Count, IReadOnlyList<NodeId> Unanswered)
 {
-    private bool PrintMembers(StringBuilder builder)
-    {
-        builder.Append("Count = ").Append(Count).Append(", Unanswered = [");
-        builder.AppendJoin(", ", Unanswered.Select(node => node.Address)).Append(']');
-        return true;
-    }
+    public override string ToString() =>
+        $"{nameof(HoldersResult)} {{ Count = {Count}, Unanswered = [{string.Join(", ", Unanswered.Select(node => node.Address))}] }}";
 }

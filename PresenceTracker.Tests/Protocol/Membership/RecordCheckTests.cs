@@ -30,8 +30,9 @@ public sealed class RecordCheckTests
 
     [Theory]
     [MemberData(nameof(MalformedRecords))]
-    internal void Malformed_record_is_a_violation_and_changes_nothing(NodeRecord record)
+    public void Malformed_record_is_a_violation_and_changes_nothing(object malformed)
     {
+        var record = (NodeRecord)malformed; // The type is internal, so it cannot be in the public signature.
         AssertMalformed([
             new MembershipMessage.Hello(record, OwnAddress, ProtocolVersions.Own, "test", 8),
             new MembershipMessage.Welcome(record, "b:1", [], 0),
