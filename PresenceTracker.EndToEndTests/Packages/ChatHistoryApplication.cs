@@ -14,6 +14,7 @@ internal static class ChatHistoryApplication
 
     private const string Services = """
         builder.Services.AddRazorComponents().AddInteractiveServerComponents().AddPresence().PersistPrerenderedPresences();
+        builder.Services.Configure<PresenceTracker.SignalR.Hubs.PresenceHubOptions>(options => options.AllowStatus());
         builder.Logging.AddFilter("Microsoft.EntityFrameworkCore", LogLevel.Warning);
         builder.Services.AddAuthorization().AddAuthentication().AddScheme<Microsoft.AspNetCore.Authentication.AuthenticationSchemeOptions, CookieUsers>("test", null);
         """;

@@ -134,7 +134,7 @@ public sealed class PackageTests(PackageFolder packages)
         );
 
         Assert.Contains("staticwebassets/signalr.min.js", FilesIn("PresenceTracker.SignalR", "nupkg"));
-        Assert.Contains("staticwebassets/presence-tracker-client/topic.js", FilesIn("PresenceTracker.SignalR", "nupkg"));
+        Assert.Contains("staticwebassets/presence-tracker-client/elements.js", FilesIn("PresenceTracker.SignalR", "nupkg"));
     }
 
     [Fact]

@@ -85,17 +85,19 @@ internal sealed partial class UserPrograms
     public ConsoleProcess Start(string program, params string[] arguments) =>
         new(Path.Combine(_folder, program, "bin", "Debug", "net10.0", $"{Path.GetFileName(program)}.dll"), arguments);
 
-    /// <summary>Starts a web program with the settings of <c>dotnet run</c>, and waits until it is listening.</summary>
+    /// <summary>Starts a web program with the settings of <c>dotnet run</c>, and waits until it accepts clients.</summary>
     /// <returns>The process, its URL and its node address.</returns>
     public async Task<(ConsoleProcess Process, string Url, string Node)> ServeAsync(string program, string? seed = null)
     {
         var port = $"{FreePorts.Take()}";
+        var url = $"http://127.0.0.1:{FreePorts.Take()}";
         string[] seeds = seed is null ? [] : ["--Presence:Seeds:0", seed];
         var process = Start(
             program,
             [
                 "--urls",
-                $"http://127.0.0.1:{FreePorts.Take()}",
+                url,
+                ReadyNotice.Argument,
                 "--Presence:NodePort",
                 port,
                 .. seeds,
@@ -105,8 +107,7 @@ internal sealed partial class UserPrograms
                 "Development",
             ]
         );
-        var url = (await process.PrintsAsync(@"Now listening on: (\S+)")).Groups[1].Value;
-        await process.PrintsAsync("Application started");
+        await process.PrintsAllAsync(["Application started", ReadyNotice.Pattern]);
         return (process, url, $"127.0.0.1:{port}");
     }
 

@@ -7,8 +7,9 @@ public sealed class ChatServerTests
     {
         await using var first = SampleProcess.Start("ChatServer", "--urls", "http://127.0.0.1:0");
         var chat = await first.PrintsAsync(@"^Chat on (\S+), node (\S+)");
-        await using var second = SampleProcess.Start("ChatServer", "--urls", "http://127.0.0.1:0", "--seeds", chat.Groups[2].Value);
-        var other = await second.PrintsAsync(@"^Chat on (\S+), node");
+        var other = $"http://127.0.0.1:{FreePorts.Take()}";
+        await using var second = SampleProcess.Start("ChatServer", "--urls", other, "--seeds", chat.Groups[2].Value, ReadyNotice.Argument);
+        await second.PrintsAllAsync(["^Chat on ", ReadyNotice.Pattern]);
         using var http = new HttpClient { BaseAddress = new Uri(chat.Groups[1].Value) };
         Assert.Contains("<title>Chat</title>", await http.GetStringAsync("/"), StringComparison.Ordinal);
         Assert.Contains("HubConnectionBuilder", await http.GetStringAsync("/lib/signalr.min.js"), StringComparison.Ordinal);
@@ -28,7 +29,7 @@ public sealed class ChatServerTests
         await alice.InvokeAsync("Enter", "lobby", "alice", "phone");
 
         // Bob connects to the other server.
-        await using var bob = Connect(other.Groups[1].Value);
+        await using var bob = Connect(other);
         var bobReceived = new TaskCompletionSource<string>();
         var typing = new TaskCompletionSource<string>();
         bob.On<string, string>("said", (name, text) => bobReceived.TrySetResult($"{name}: {text}"));
