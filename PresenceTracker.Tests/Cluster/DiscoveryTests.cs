@@ -107,12 +107,12 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Node_without_peers_delays_readiness_and_discovers_a_peer_later()
+    public async Task Node_that_may_start_without_peers_delays_readiness_and_discovers_a_peer_later()
     {
         var ports = Ports(2);
         var settings = SettingsFor("file", []);
         File.Delete(PathOf("file"));
-        _nodes.Add(Start(ports[0], settings));
+        _nodes.Add(Start(ports[0], $"{settings}\npresence.wait-for-peers = off"));
         await _nodes[0].Tracker.TrackAsync(Room, "alice", Owner.Connection("c1")).InTime();
         Assert.False(_nodes[0].Tracker.Ready.IsCompleted);
         await _nodes[0].Tracker.Ready.InTime();

@@ -5,7 +5,7 @@ namespace PresenceTracker.EndToEndTests.Support.Processes;
 /// </summary>
 internal sealed class NodeCommands : IAsyncDisposable
 {
-    /// <summary>The owner of all presences. It outlasts the test, and has no leave grace.</summary>
+    /// <summary>The owner of all presences. It outlasts the test, has no leave grace, and ends with its node.</summary>
     public static readonly Owner Owner = Owner.Lease(TimeSpan.FromHours(24), "test");
 
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(5);
@@ -40,6 +40,7 @@ internal sealed class NodeCommands : IAsyncDisposable
             NodePort = from.Port,
             NodePublicHost = NodeProcessOptions.PublicHost,
             NodePublicPort = from.PublicPort,
+            LeaseHandover = false,
             Hocon = from.Hocon,
         };
         foreach (var seed in from.Seeds)

@@ -24,7 +24,7 @@ public sealed class InvisibleEventTests : WebServerTest
         await node.PutAsync(Room, "ann", """{"secret":1}""", "?lease=1h&invisible=true");
         await Expect.UntilAsync(() => backend.Online.Count == 0, "the leave");
         await node.PutAsync(Room, "ann", """{"secret":2}""", "?lease=1h&invisible=true");
-        var visibleRef = await node.PutAsync(Room, "ann");
+        var visibleRef = await node.PutAsync(Room, "ann", "{}", "?lease=1h&invisible=false");
         await Expect.UntilAsync(() => backend.Events.Any(change => (string?)change["ref"] == visibleRef), "the second join");
 
         var events = backend.Events.DistinctBy(change => (string?)change["id"]).ToList();

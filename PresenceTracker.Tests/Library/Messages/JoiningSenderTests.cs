@@ -19,7 +19,7 @@ public sealed class JoiningSenderTests
             }
         );
 
-        // The seed never responds. The channel opens after 2 s, but the send waits, because the node keeps trying to join for 10 s.
+        // The seed never responds. The channel opens after 2 s, but the send waits, because the node keeps trying to join.
         var channel = await node.Tracker.OpenChannelAsync("scores").InTime();
         var sending = channel.SendAsync(new byte[1]);
         await node.Tracker.LeaveAsync().InTime();

@@ -174,7 +174,9 @@ public sealed class CloseOldestTests : WebServerTest
         await fast.TrackAsync(Room, "ann", Owner.Connection("laptop"));
         network.Partition(startingPort, [fastPort], PartitionKind.Reset);
         var listening = new TaskCompletionSource<IServiceProvider>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var hocon = $"presence.seeds = [\"{fast.Self.Address}\"]\n{network.Serve(startingPort)}";
+
+        // A node that waits for its peers would reject the login.
+        var hocon = $"presence.wait-for-peers = off\npresence.seeds = [\"{fast.Self.Address}\"]\n{network.Serve(startingPort)}";
         var starting = StartAsync(hocon: hocon, onListening: listening.SetResult);
         await using var page = new BlazorPage(await listening.Task.InTime(), "ann");
         await page.ConnectAsync();
