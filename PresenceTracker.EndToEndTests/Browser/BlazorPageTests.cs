@@ -126,13 +126,17 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
                 $"{FreePorts.Take()}",
                 "--Presence:LeaveGrace",
                 leaveGrace,
+                ReadyNotice.Argument,
                 .. arguments,
             ]
         );
 
     private static async Task<(string Address, string Node)> StartedAsync(ConsoleProcess server)
     {
-        var line = await server.PrintsAsync(@"^Blazor on (\S+), node (\S+)", StartTimeout);
+        // The two lines can come in either order.
+        const string Either = $@"^Blazor on (\S+), node (\S+)|{ReadyNotice.Pattern}";
+        var (first, second) = (await server.PrintsAsync(Either, StartTimeout), await server.PrintsAsync(Either, StartTimeout));
+        var line = first.Groups[1].Success ? first : second;
         return (line.Groups[1].Value + "/", line.Groups[2].Value);
     }
 

@@ -9,6 +9,7 @@ public sealed class PublishedClientTests
         using System;
         using System.Text.Json.Serialization;
         using System.Threading.Tasks;
+        using Microsoft.AspNetCore.SignalR;
         using Microsoft.AspNetCore.SignalR.Client;
         using Microsoft.Extensions.DependencyInjection;
         using PresenceTracker.SignalR.Client;
@@ -43,7 +44,7 @@ public sealed class PublishedClientTests
             {
                 await room.UpdateAsync(new { isInContext = false });
             }
-            catch (NotSupportedException)
+            catch (HubException error) when (error.InnerException is NotSupportedException)
             {
                 Console.WriteLine("unknown type");
             }
