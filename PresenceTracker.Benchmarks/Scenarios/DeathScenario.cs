@@ -27,7 +27,9 @@ internal sealed class DeathScenario : Scenario
         var largest = Task.Run(async () =>
         {
             var events = 0;
-            await foreach (var diff in subscription.Diffs())
+
+            // Not Diffs(), which combines the diffs of a reader that is behind.
+            await foreach (var diff in subscription.ReadAllAsync())
             {
                 events = Math.Max(events, diff.Events.Length);
                 if (diff.After.MetaCount == 0)

@@ -117,7 +117,10 @@ internal sealed class RedisTransportScenario : Scenario
         using var restarted = new Server(redis.Port);
         var marker = Presences.Make(1, topics: 1, first: 2 * OutageUsers)[0];
         await second.TrackAsync(marker);
-        var left = await room.Diffs().TakeWhile(diff => !diff.After.Contains(marker.Key)).SelectMany(diff => diff.KeysLeft).CountAsync();
+        var left = await room.ReadAllAsync()
+            .TakeWhile(diff => !diff.After.Contains(marker.Key))
+            .SelectMany(diff => diff.KeysLeft)
+            .CountAsync();
         return new("users shown offline during the outage", "", left, [], [Target.AtMost("users", left, 0)]);
     }
 

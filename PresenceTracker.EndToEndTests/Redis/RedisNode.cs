@@ -61,7 +61,8 @@ internal sealed class RedisNode : IAsyncDisposable
     {
         for (var view = subscription.Snapshot; !keys.All(view.Contains); )
         {
-            var diff = await subscription.NextAsync();
+            // Not Diffs(), which combines a backlog and then omits a key that has left and returned.
+            var diff = await subscription.ReadAllAsync().FirstAsync().AsTask().InTime();
             Assert.False(diff.KeysLeft.Any(), $"{string.Join(", ", diff.KeysLeft)} left:\n{Log}");
             view = diff.After;
         }
