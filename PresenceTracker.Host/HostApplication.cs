@@ -181,19 +181,19 @@ internal static partial class HostApplication
 
         // The admin page's static files are public. The requests with which it loads its data need the API key.
         app.MapPresencePage("/rooms").WithMetadata(EndpointAccess.Anyone);
-        IEndpointConventionBuilder[] connections =
+        IEndpointConventionBuilder[] guarded =
         [
             app.MapPresenceHub("/hubs/presence", hub => hub.AllowStatefulReconnects = true).WithMetadata(EndpointAccess.Users),
             app.MapPresenceSocket().WithMetadata(EndpointAccess.Users),
             // supabase-js sends the user's token with each join.
             app.MapPresenceSocket("/realtime/v1/websocket").WithMetadata(EndpointAccess.Anyone),
             app.MapPresenceBroadcast().WithMetadata(EndpointAccess.Anyone),
+            app.MapPrometheusScrapingEndpoint(),
         ];
-        foreach (var endpoint in connections.Where(_ => settings.Tokens is null))
+        foreach (var endpoint in guarded.Where(_ => settings.Tokens is null))
             endpoint.RequirePresenceApiKey();
         app.MapHealth();
         app.MapOpenApi().WithMetadata(EndpointAccess.Anyone);
-        app.MapPrometheusScrapingEndpoint();
     }
 
     /// <summary>Starts the node, and then the HTTP server.</summary>

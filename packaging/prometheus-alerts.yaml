@@ -5,6 +5,7 @@
 #   scrape_configs: [{ job_name: presence, dns_sd_configs: [{ names: [presence-nodes.NAMESPACE.svc.cluster.local], type: A, port: 5000 }] }]
 # Give each cluster a job of its own, which scrapes nothing else. The job "presence" is always watched. A job with another name is watched
 # for a day after one of its nodes was last scraped.
+# If the nodes have an API key, add it to the job: authorization: { credentials_file: /etc/prometheus/presence-api-key }
 # If the nodes set AllowedHosts, include node1 and node2. Otherwise /metrics returns 400, and all nodes appear to be down.
 # See docs/reference/metrics.md for the metrics, and docs/operations/troubleshooting.md for what to do.
 groups:

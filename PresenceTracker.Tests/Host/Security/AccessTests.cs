@@ -23,12 +23,14 @@ public sealed class AccessTests
             await Problem.AssertAsync(await SendAsync(node, HttpMethod.Post, header, "/api/presences"), HttpStatusCode.Unauthorized);
             await Problem.AssertAsync(await SendAsync(node, HttpMethod.Get, header, "/api/topics"), HttpStatusCode.Unauthorized);
             await Problem.AssertAsync(await SendAsync(node, HttpMethod.Get, header, "/api/keys/alice"), HttpStatusCode.Unauthorized);
+            await Problem.AssertAsync(await SendAsync(node, HttpMethod.Get, header, "/metrics"), HttpStatusCode.Unauthorized);
         }
 
         await Problem.AssertAsync(await node.Http.GetAsync("/api/topics/room:1/presences"), HttpStatusCode.Unauthorized);
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(node, HttpMethod.Get, "Bearer secret", "/api/topics/room:1/count")).StatusCode);
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(node, HttpMethod.Put, "Bearer secret")).StatusCode);
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(node, HttpMethod.Get, "Bearer secret", "/api/topics")).StatusCode);
+        Assert.Equal(HttpStatusCode.OK, (await SendAsync(node, HttpMethod.Get, "Bearer secret", "/metrics")).StatusCode);
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(node, HttpMethod.Get, "Bearer secret", "/api/keys/alice")).StatusCode);
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(node, HttpMethod.Post, "bearer secret", "/api/presences")).StatusCode);
         Assert.Equal(HttpStatusCode.NoContent, (await SendAsync(node, HttpMethod.Delete, "Bearer secret")).StatusCode);
