@@ -15,11 +15,13 @@ builder.Services.AddPresenceTracker(options =>
     }
 });
 builder.Services.AddSignalR().AddPresence().AddPresenceBackplane();
+builder.Services.AddHealthChecks().AddPresenceTracker();
 
 var app = builder.Build();
 app.UseDefaultFiles();
 app.UseStaticFiles();
 app.MapHub<ChatHub>("/chat");
+app.MapHealthChecks("/health/ready");
 
 await app.StartAsync();
 Console.WriteLine($"Chat on {string.Join(' ', app.Urls)}, node {app.Services.GetRequiredService<Tracker>().Self.Address}");

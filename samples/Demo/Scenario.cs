@@ -24,7 +24,8 @@ internal sealed record Scenario(
             ForThreeNodes
         );
 
-    public static Scenario Chat { get; } = new("samples/ChatServer", NodeCount: 2, HttpPort: 5100, NodePort: 4063, "/", [], ForChat);
+    public static Scenario Chat { get; } =
+        new("samples/ChatServer", NodeCount: 2, HttpPort: 5100, NodePort: 4063, "/health/ready", [], ForChat);
 
     // In Windows PowerShell 5.1, curl is another command.
     private static string Curl => OperatingSystem.IsWindows() ? "curl.exe" : "curl";

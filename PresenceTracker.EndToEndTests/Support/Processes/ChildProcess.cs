@@ -131,7 +131,8 @@ internal class ChildProcess : IAsyncDisposable
     {
         if (!Process.HasExited)
         {
-            Process.Kill();
+            // A surviving child would keep the output open, and the wait below would never end.
+            Process.Kill(entireProcessTree: true);
         }
 
         await Process.WaitForExitAsync();
