@@ -8,7 +8,7 @@ internal static class NodePortProtection
     private const string TokenKey = "presence.token";
     private const string AkkaTls = "akka.remote.dot-netty.tcp.ssl";
 
-    /// <summary>Checks an actor system that we create. An application protects the port of its own system.</summary>
+    /// <summary>Checks an actor system that we configure. An application protects the port of any other system.</summary>
     /// <param name="userConfig">The user's configuration, without defaults.</param>
     public static void Check(RemotingAddress address, Config userConfig, PresenceSettings settings, List<ConfigurationFault> faults)
     {
@@ -30,7 +30,8 @@ internal static class NodePortProtection
             var allowed =
                 $"a secret that all nodes share, {cause}. Set Presence:Token to the output of openssl rand -base64 32, or use TLS "
                 + "between nodes. To join a running cluster that has no token, or if only your nodes can reach that port, set "
-                + "Presence:AllowNodesWithoutToken to true, or pass --allow-nodes-without-token to the standalone server";
+                + "Presence:AllowNodesWithoutToken to true, or pass --allow-nodes-without-token to the standalone server. Without a .NET "
+                + "host, set Token or AllowNodesWithoutToken in PresenceTrackerOptions, or their keys in HOCON";
             faults.Add(TokenKey, "not set", allowed);
         }
 

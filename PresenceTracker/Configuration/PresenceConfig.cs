@@ -48,9 +48,23 @@ public static class PresenceConfig
     /// </summary>
     /// <param name="address">The address to listen on and the address to advertise.</param>
     /// <param name="own">Settings that override the returned ones, such as a configuration file with seeds or TLS.</param>
-    /// <exception cref="PresenceConfigurationException">The address is invalid.</exception>
+    /// <exception cref="PresenceConfigurationException">
+    /// The address is invalid, or other machines can reach it and <paramref name="own"/> has neither <c>presence.token</c>, TLS nor
+    /// <c>presence.allow-nodes-without-token</c>.
+    /// </exception>
     /// <remarks>If you set <c>presence.tls</c>, also create the system with the setup from <see cref="TlsFor"/>.</remarks>
     public static Config ForNewSystem(RemotingAddress address, Config? own = null)
+    {
+        var config = WithRemoting(address, own);
+        List<ConfigurationFault> faults = [];
+
+        // Invalid settings are reported when the tracker starts.
+        NodePortProtection.Check(address, own ?? Config.Empty, PresenceSettings.Read(config, faults: []), faults);
+        return faults.Count == 0 ? config : throw new PresenceConfigurationException([.. faults]);
+    }
+
+    /// <summary>Like <see cref="ForNewSystem"/>, for a caller that checks the protection of the node port itself.</summary>
+    internal static Config WithRemoting(RemotingAddress address, Config? own)
     {
         if (FaultsOf(address) is { IsEmpty: false } faults)
         {

@@ -309,7 +309,7 @@ public sealed class PresenceTrackerOptions
 
         var hasPortInCode = _assigned.Contains(NodeSection.Port) || NodePublicPort is not null;
         var hasConfiguredPort = hasPortInCode || own.HasPath(PresenceConfig.BindPort) || own.HasPath(PresenceConfig.PublicPort);
-        return new NodeConfiguration(PresenceConfig.ForNewSystem(address, own), settings, tls, hasConfiguredPort);
+        return new NodeConfiguration(PresenceConfig.WithRemoting(address, own), settings, tls, hasConfiguredPort);
 
         bool IsOverridden(string key) => text?.SourceOf(key) is not null || options.HasPath(key);
     }

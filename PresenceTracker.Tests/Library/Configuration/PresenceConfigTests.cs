@@ -144,7 +144,7 @@ public sealed class PresenceConfigTests : IDisposable
     public void User_settings_override_ours()
     {
         var own = ConfigurationFactory.ParseString("presence.shards = 3, akka { loglevel = DEBUG, remote.retry-gate-closed-for = 1 s }");
-        var config = PresenceConfig.ForNewSystem(new RemotingAddress("a", 1), own);
+        var config = PresenceConfig.ForNewSystem(new RemotingAddress("127.0.0.1", 1), own);
 
         Assert.Equal(3, PresenceSettings.From(config).ShardCount);
         Assert.Equal("DEBUG", config.GetString("akka.loglevel"));
@@ -155,12 +155,20 @@ public sealed class PresenceConfigTests : IDisposable
     public void The_bind_address_and_the_advertised_address_can_differ()
     {
         var address = new RemotingAddress("0.0.0.0", 4053) { PublicHost = "node-1.example", PublicPort = 14_053 };
-        var tcp = PresenceConfig.ForNewSystem(address).GetConfig("akka.remote.dot-netty.tcp");
+        var tcp = PresenceConfig.ForNewSystem(address, "presence.token = \"sixteen bytes or more\"").GetConfig("akka.remote.dot-netty.tcp");
 
         Assert.Equal("0.0.0.0", tcp.GetString("hostname"));
         Assert.Equal(4053, tcp.GetInt("port"));
         Assert.Equal("node-1.example", tcp.GetString("public-hostname"));
         Assert.Equal(14_053, tcp.GetInt("public-port"));
+    }
+
+    [Fact]
+    public void An_address_beyond_loopback_needs_a_token()
+    {
+        var refusal = Assert.Throws<PresenceConfigurationException>(() => PresenceConfig.ForNewSystem(new("10.0.0.5", 4053)));
+
+        Assert.Equal("presence.token", Assert.Single(refusal.Faults).Key);
     }
 
     [Fact]
