@@ -65,6 +65,10 @@ internal sealed class Simulation
             Include(RemovalSimulation.Run(seed, isTraced, trace));
         if (report.HasPassed && seed % StartupSimulation.SeedInterval == 0)
             Include(StartupSimulation.Run(seed, isTraced, trace));
+        if (report.HasPassed && seed % RoomStateSimulation.SeedInterval == 0)
+            Include(RoomStateSimulation.Run(seed, isTraced, trace));
+        if (report.HasPassed && seed % AdmissionSimulation.SeedInterval == 0)
+            Include(AdmissionSimulation.Run(seed, isTraced, trace));
         return report;
 
         void Include(RunReport extra)

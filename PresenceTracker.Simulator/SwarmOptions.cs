@@ -92,6 +92,9 @@ internal sealed record SwarmOptions
     /// <summary>Whether the nodes replicate their tables. Measurements of other parts leave them out.</summary>
     public bool HasTables { get; init; }
 
+    /// <summary>Whether the nodes replicate the states of rooms.</summary>
+    public bool HasRooms { get; init; }
+
     public StoreKind Store { get; init; }
 
     /// <summary>Whether clients make some of their presences invisible.</summary>

@@ -135,7 +135,8 @@ public sealed partial class Tracker
             cancellationToken,
             request.IsInvisible,
             request.Attempt,
-            request.CanFailOver
+            request.CanFailOver,
+            request.Place
         );
     }
 }

@@ -221,7 +221,7 @@ public sealed partial class Tracker
         }
 
         var activity = PresenceActivities.Begin("presence.untrack", topic);
-        var untracked = WriteAsync(owner, WriteOperation.EndOf(id), cancellationToken);
+        var untracked = Events.AfterUntrackAsync(WriteAsync(owner, WriteOperation.EndOf(id), cancellationToken), owner, topic);
         return activity is null ? untracked : PresenceActivities.EndAsync(activity, untracked);
     }
 
@@ -242,7 +242,9 @@ public sealed partial class Tracker
         owner.Lifetime?.Unwatch(_connectionLost);
         try
         {
-            return await _shards.UntrackOwnerAsync(owner, cancellationToken).ConfigureAwait(false);
+            return await Events
+                .AfterUntrackAsync(_shards.UntrackOwnerAsync(owner, cancellationToken), owner, topic: null)
+                .ConfigureAwait(false);
         }
         catch
         {
@@ -302,6 +304,12 @@ public sealed partial class Tracker
     public Task ConnectionLostAsync(string connectionId, CancellationToken cancellationToken = default) =>
         StartLeaveGraceAsync(connectionId, TimeSpan.Zero, cancellationToken);
 
+    /// <summary>
+    /// Updates a connection's presence, and its place in a room if <paramref name="place"/> is set. The meta must be valid.
+    /// </summary>
+    internal Task<TrackResult> UpdateWithPlaceAsync(string topic, string key, Owner.ConnectionOwner owner, Meta meta, RoomPlace place) =>
+        WriteAsync(owner, new WriteOperation.Update(_check.Id(topic, key, owner), _runtime.Refs.Next(), meta) { Place = place }, default);
+
     private Task StartLeaveGraceAsync(string connectionId, TimeSpan silence, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(connectionId);
@@ -324,7 +332,8 @@ public sealed partial class Tracker
         CancellationToken cancellationToken,
         bool? isInvisible = null,
         ClientAttempt attempt = default,
-        bool canFailOver = false
+        bool canFailOver = false,
+        RoomPlace place = default
     )
     {
         // Not async, to save an allocation and a continuation. Validation errors must still fail the task instead of being thrown.
@@ -337,6 +346,7 @@ public sealed partial class Tracker
                     IsInvisible = isInvisible,
                     Attempt = attempt,
                     CanFailOver = canFailOver,
+                    Place = place,
                 }
             );
             if (owner.HasEnded)

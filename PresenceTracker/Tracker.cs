@@ -223,6 +223,14 @@ public sealed partial class Tracker
 
     internal NodeEvents Events => _runtime.Events;
 
+    internal Lobbies.RoomStates RoomStates => _runtime.Rooms;
+
+    /// <summary>Rises with every change of a visible presence.</summary>
+    internal ulong ListsVersion => _runtime.Views.Aggregate(0UL, static (sum, view) => sum + view.Version);
+
+    /// <summary>For code that sends messages to the actors of this node.</summary>
+    internal INodeContext Node => _runtime;
+
     internal PresenceMetrics Metrics => _runtime.Metrics;
 
     internal TimeProvider Clock => _runtime.Clock;

@@ -38,6 +38,13 @@ internal sealed class LookupTable<TKey, TValue>(IEqualityComparer<TKey>? compare
     public bool Remove(TKey key, [MaybeNullWhen(false)] out TValue value) => _items.Remove(key, out value);
 
     public void Clear() => _items.Clear();
+
+    /// <summary>Releases the memory of removed items, if they were the majority.</summary>
+    public void TrimExcess()
+    {
+        if (_items.Count < _items.Capacity / 4)
+            _items.TrimExcess();
+    }
 }
 
 /// <summary>

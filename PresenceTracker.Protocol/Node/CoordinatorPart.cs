@@ -62,6 +62,7 @@ internal sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
             case GossipEffect.BecameSynced:
                 context.Tell(Part.Bans, message);
                 context.Tell(Part.LastSeen, message);
+                context.Tell(Part.RoomStates, message);
                 context.Execute(message);
                 break;
             case MembershipEffect.StopNode or CoordinatorMessage.LeaveSent:
@@ -110,6 +111,7 @@ internal sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         context.Tell(Part.Delivery, effect);
         context.Tell(Part.Bans, effect);
         context.Tell(Part.LastSeen, effect);
+        context.Tell(Part.RoomStates, effect);
         if (effect is MembershipEffect.IdentityConfirmed confirmed)
             Start(confirmed.Self, context);
 

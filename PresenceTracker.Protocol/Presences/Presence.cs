@@ -14,14 +14,15 @@ public sealed class Presence
     // Field tags, lengths, Dot, LeaveGrace and Term on the wire, rounded up: see presence.proto.
     private const int EncodedOverheadBytes = 48;
 
-    // Bits of the marker in _text, which say whether a LoginStamp and an Attempt follow it.
+    // Bits of the marker in _text, which say whether a LoginStamp, a Place and an Attempt follow it.
     private const int StampFlag = 1;
     private const int AttemptFlag = 2;
+    private const int PlaceFlag = 4;
 
-    // Layout: ref, owner, [int term or marker], [Stamps], [LoginStamp], [Attempt], meta. Text is UTF-8. A positive int is the Term of a
-    // lease, which has Stamps. A lease has no login, so a negative int can be the marker: the negated flags above. There may be millions of
-    // presences, so each has one array of its own: three objects would take twice the memory, and a field for the rare term would cost
-    // every presence 8 bytes.
+    // Layout: ref, owner, [int term or marker], [Stamps], [LoginStamp], [Place], [Attempt], meta. Text is UTF-8. A positive int is the Term
+    // of a lease, which has Stamps. A lease has no login or place, so a negative int can be the marker: the negated flags above. There may
+    // be millions of presences, so each has one array of its own: three objects would take twice the memory, and a field for the rare term
+    // would cost every presence 8 bytes.
     private readonly byte[] _text;
     private readonly int _leaveGraceMilliseconds;
     private readonly uint _sinceUnixSeconds;
@@ -146,7 +147,7 @@ public sealed class Presence
             if (value == 0)
                 return;
 
-            _text = TextWithLogin(value, Attempt);
+            _text = TextWithLogin(value, Place, Attempt);
             _refBytesAndTermFlag = (short)~RefBytes;
         }
     }
@@ -160,7 +161,7 @@ public sealed class Presence
             if (value.Client == 0)
                 return;
 
-            _text = TextWithLogin(LoginStamp, value);
+            _text = TextWithLogin(LoginStamp, Place, value);
             _refBytesAndTermFlag = (short)~RefBytes;
         }
     }
@@ -205,9 +206,27 @@ public sealed class Presence
     /// </summary>
     internal TimeSpan TrackedAt { get; set; }
 
+    /// <summary>The place of a room's member. It is not part of the meta, so clients do not see it and an update keeps it.</summary>
+    internal RoomPlace Place
+    {
+        get => Has(PlaceFlag) ? RoomPlace.Read(_text.AsSpan(TermStart + sizeof(int) + (Has(StampFlag) ? sizeof(long) : 0))) : default;
+        init
+        {
+            if (!value.IsSet)
+                return;
+
+            _text = TextWithLogin(LoginStamp, value, Attempt);
+            _refBytesAndTermFlag = (short)~RefBytes;
+        }
+    }
+
     /// <summary>An upper bound of the bytes that this presence takes in a message.</summary>
     internal int EncodedBytesMax =>
-        EncodedOverheadBytes + Utf8Length(Topic) + Utf8Length(Key) + _text.Length - (Has(AttemptFlag) || Term > 0 ? 0 : TermBytes);
+        EncodedOverheadBytes
+        + Utf8Length(Topic)
+        + Utf8Length(Key)
+        + _text.Length
+        - (Has(AttemptFlag | PlaceFlag) || Term > 0 ? 0 : TermBytes);
 
     private int RefBytes => _refBytesAndTermFlag < 0 ? ~_refBytesAndTermFlag : _refBytesAndTermFlag;
 
@@ -219,7 +238,8 @@ public sealed class Presence
 
     private int TermStart => RefBytes + OwnerBytes;
 
-    private int LoginBytes => (Has(StampFlag) ? sizeof(long) : 0) + (Has(AttemptFlag) ? ClientAttempt.Bytes : 0);
+    private int LoginBytes =>
+        (Has(StampFlag) ? sizeof(long) : 0) + (Has(PlaceFlag) ? RoomPlace.Bytes : 0) + (Has(AttemptFlag) ? ClientAttempt.Bytes : 0);
 
     private int MetaStart => TermStart + TermBytes + (Term > 0 ? LeaseStamps.Bytes : LoginBytes);
 
@@ -264,14 +284,20 @@ public sealed class Presence
 
     private bool Has(int flag) => TermOrMarker is < 0 and var marker && (-marker & flag) != 0;
 
-    private byte[] TextWithLogin(long stamp, ClientAttempt attempt)
+    private byte[] TextWithLogin(long stamp, RoomPlace place, ClientAttempt attempt)
     {
-        Span<byte> login = stackalloc byte[sizeof(int) + sizeof(long) + ClientAttempt.Bytes];
+        Span<byte> login = stackalloc byte[sizeof(int) + sizeof(long) + RoomPlace.Bytes + ClientAttempt.Bytes];
         var (flags, length) = (0, sizeof(int));
         if (stamp != 0)
         {
             BinaryPrimitives.WriteInt64LittleEndian(login[length..], stamp);
             (flags, length) = (StampFlag, length + sizeof(long));
+        }
+
+        if (place.IsSet)
+        {
+            place.Write(login[length..]);
+            (flags, length) = (flags | PlaceFlag, length + RoomPlace.Bytes);
         }
 
         if (attempt.Client != 0)

@@ -117,7 +117,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
                 return new TrackResult(TrackStatus.Unchanged, own.Ref);
         }
 
-        return set.Update(update.Id, update.Ref, update.Meta, update.ExpectedRef);
+        return set.Update(update.Id, update.Ref, update.Meta, update.ExpectedRef, leaveGrace: null, update.Place);
     }
 
     /// <summary>Rewrites the local copy with the next term and the other copies' later writes. Their holders then decide again.</summary>
@@ -220,6 +220,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
             IsInvisible = presence.IsInvisible,
             LoginStamp = presence.LoginStamp,
             Attempt = presence.Attempt,
+            Place = presence.Place,
         };
         if (replayed.Lease is { } held)
             _held[presence.Id] = held;

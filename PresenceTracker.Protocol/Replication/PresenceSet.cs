@@ -89,6 +89,7 @@ internal sealed class PresenceSet
             LoginStamp = track.LoginStamp,
             Attempt = track.Attempt,
             TrackedAt = trackedAt,
+            Place = track.Place,
             Stamps = StampsOf(track.Id, term),
         };
         if (Listing.HasLaterAttemptThan(presence))
@@ -109,7 +110,11 @@ internal sealed class PresenceSet
     /// </summary>
     /// <param name="expectedRef">If not null, the ref that the presence must still have.</param>
     /// <param name="leaveGrace">If not null, the new leave grace.</param>
-    public TrackResult Update(PresenceId id, string @ref, Meta meta, string? expectedRef = null, TimeSpan? leaveGrace = null)
+    public TrackResult Update(PresenceId id, string @ref, Meta meta, string? expectedRef = null, TimeSpan? leaveGrace = null) =>
+        Update(id, @ref, meta, expectedRef, leaveGrace, place: default);
+
+    /// <param name="place">If set, the presence's new place in its room.</param>
+    internal TrackResult Update(PresenceId id, string @ref, Meta meta, string? expectedRef, TimeSpan? leaveGrace, RoomPlace place)
     {
         if (_self.Get(id) is not { } existing)
         {
@@ -123,9 +128,9 @@ internal sealed class PresenceSet
 
         // A presence stores its grace in whole milliseconds, so truncate before comparing.
         var grace = TimeSpan.FromMilliseconds((long)(leaveGrace ?? existing.LeaveGrace).TotalMilliseconds);
-        return existing.Meta.StructurallyEquals(meta) && grace == existing.LeaveGrace
+        return existing.Meta.StructurallyEquals(meta) && grace == existing.LeaveGrace && (!place.IsSet || place == existing.Place)
             ? new TrackResult(TrackStatus.Unchanged, existing.Ref)
-            : Replace(existing, @ref, meta, grace);
+            : Replace(existing, @ref, meta, grace, place: place);
     }
 
     /// <summary>Makes a presence of this node invisible or visible. A running leave grace continues.</summary>
@@ -265,14 +270,21 @@ internal sealed class PresenceSet
             existing.TrackedAt = trackedAt;
         var grace = track is { OrUpdate: true, IsLease: true } ? track.LeaveGrace : existing.LeaveGrace;
         if (track.IsInvisible is { } isInvisible && isInvisible != existing.IsInvisible)
-            return ToggleVisibility(existing, track.Ref, track.OrUpdate ? track.Meta : existing.Meta, grace, track.Since);
+            return ToggleVisibility(
+                existing,
+                track.Ref,
+                track.OrUpdate ? track.Meta : existing.Meta,
+                grace,
+                track.Since,
+                place: track.Place
+            );
 
         // The connection sent its client ID only after it was tracked, so rewrite the presence with that ID, even if the meta is equal.
         if (track is { OrUpdate: true, Attempt.Client: not 0 } && existing.Attempt.Client == 0)
-            return Replace(existing, track.Ref, track.Meta, grace, login: track);
+            return Replace(existing, track.Ref, track.Meta, grace, login: track, place: track.Place);
 
         return track.OrUpdate
-            ? Update(track.Id, track.Ref, track.Meta, leaveGrace: grace)
+            ? Update(track.Id, track.Ref, track.Meta, expectedRef: null, grace, track.Place)
             : new TrackResult(TrackStatus.AlreadyTracked, existing.Ref);
     }
 
@@ -282,7 +294,8 @@ internal sealed class PresenceSet
         Meta meta,
         TimeSpan leaveGrace,
         WriteOperation.Track? login = null,
-        int? term = null
+        int? term = null,
+        RoomPlace place = default
     )
     {
         var id = existing.Id;
@@ -294,6 +307,7 @@ internal sealed class PresenceSet
             LoginStamp = login?.LoginStamp ?? existing.LoginStamp,
             Attempt = login?.Attempt ?? existing.Attempt,
             TrackedAt = existing.TrackedAt,
+            Place = place.IsSet ? place : existing.Place,
         };
         _self.Remove(existing);
         _self.Insert(presence);
@@ -307,7 +321,15 @@ internal sealed class PresenceSet
     /// Logs an untrack and a track instead of an update, so that peers see an ordinary leave or join. The join time is new, because the
     /// old one would reveal that the user was there before.
     /// </summary>
-    private TrackResult ToggleVisibility(Presence existing, string @ref, Meta meta, TimeSpan leaveGrace, long since, int? term = null)
+    private TrackResult ToggleVisibility(
+        Presence existing,
+        string @ref,
+        Meta meta,
+        TimeSpan leaveGrace,
+        long since,
+        int? term = null,
+        RoomPlace place = default
+    )
     {
         LogUntrack(existing, RemovalCause.Untracked, text: null);
         var toggled = new Presence(Self, NextSequence(), existing.Id, @ref, meta, leaveGrace, term ?? existing.Term)
@@ -318,6 +340,7 @@ internal sealed class PresenceSet
             LoginStamp = existing.LoginStamp,
             Attempt = existing.Attempt,
             TrackedAt = existing.TrackedAt,
+            Place = place,
         };
         _self.Insert(toggled);
         Listing.Update(existing, toggled);

@@ -53,6 +53,9 @@ internal abstract record WriteOperation(PresenceId Id)
         /// <summary>As <see cref="Presence.Attempt"/>, for a presence that is new.</summary>
         public ClientAttempt Attempt { get; init; }
 
+        /// <summary>As <see cref="Presence.Place"/>. With the default, an existing presence keeps its place.</summary>
+        internal RoomPlace Place { get; init; }
+
         /// <summary>Whether the caller is a remote client, which tries another node if this one rejects its lease.</summary>
         public bool CanFailOver { get; init; }
 
@@ -96,7 +99,11 @@ internal abstract record WriteOperation(PresenceId Id)
     /// <param name="ExpectedRef">If not null, the ref that the presence must still have.</param>
     /// <param name="Lease">The lease duration, if another node may hold the presence and update it there. Zero otherwise.</param>
     public sealed record Update(PresenceId Id, string Ref, Meta Meta, string? ExpectedRef = null, TimeSpan Lease = default)
-        : WriteOperation(Id);
+        : WriteOperation(Id)
+    {
+        /// <inheritdoc cref="Track.Place"/>
+        internal RoomPlace Place { get; init; }
+    }
 
     /// <summary>Ends a lease that has expired, unless a renewal has arrived since its expiry timer was set.</summary>
     /// <param name="RenewedAt">The last renewal that the expiry timer knows of: <see cref="HeldLease.RenewedAt"/>.</param>

@@ -59,6 +59,14 @@ internal sealed class ReplicatedTable<TKey, TValue>(Func<TValue, TValue, TValue>
     /// <summary>Removes rows on this node only. The caller must reject them when peers send them again.</summary>
     public void RemoveAll(Predicate<Row> match) => _log.RemoveAll(row => row.IsObsolete || (match(row) && _rows.Remove(row.Key)));
 
+    /// <summary>Releases the memory of removed rows, if they were the majority.</summary>
+    public void TrimExcess()
+    {
+        _rows.TrimExcess();
+        if (_log.Count < _log.Capacity / 4)
+            _log.TrimExcess();
+    }
+
     /// <param name="Source">The process id of a peer that already has this value; 0 if none is known to.</param>
     public sealed record Row(TKey Key, TValue Value, ulong Version, ulong Source)
     {

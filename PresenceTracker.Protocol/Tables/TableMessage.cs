@@ -1,10 +1,11 @@
 using PresenceTracker.Protocol.Bans;
 using PresenceTracker.Protocol.LastSeen;
+using PresenceTracker.Protocol.Rooms;
 
 namespace PresenceTracker.Protocol.Tables;
 
 /// <summary>
-/// A message between the copies of a replicated table (bans or last-seen times) on two nodes. Each subtype is part of the wire format.
+/// A message between the copies of a replicated table on two nodes. Each subtype is part of the wire format.
 /// </summary>
 internal abstract record TableMessage
 {
@@ -13,6 +14,8 @@ internal abstract record TableMessage
     public sealed record BanPage(TablePage<BanKey, BanValue> Page) : TableMessage;
 
     public sealed record LastSeenPage(TablePage<string, LastSeenValue> Page) : TableMessage;
+
+    internal sealed record RoomPage(TablePage<string, RoomValue> Page) : TableMessage;
 
     /// <summary>The receiver has merged the page with this number.</summary>
     public sealed record PageAck(ulong Number) : TableMessage;
@@ -36,7 +39,7 @@ internal sealed record PageLimits
     /// <summary>The most rows in a page that any node accepts.</summary>
     public const int RowsMaxOfProtocol = 1_000;
 
-    /// <summary>A page ends with the row that exceeds this size. It leaves room for that row in a message of 64 KiB.</summary>
+    /// <summary>The size of a page with several rows. It leaves room for the envelope in a message of 64 KiB.</summary>
     public const int BytesMax = 48 * 1024;
 
     public int RowsMax { get; init; } = RowsMaxOfProtocol;

@@ -57,6 +57,10 @@ internal sealed class TableSync<TKey, TValue>(
     /// <summary>Whether all neighbors have acknowledged all changes up to that version of the table.</summary>
     public bool IsAcknowledged(ulong version) => Array.TrueForAll(_neighbors, peer => peer.Acknowledged >= version);
 
+    /// <summary>Like <see cref="IsAcknowledged"/>, but without the neighbors that have not acknowledged a page for a second.</summary>
+    public bool IsAcknowledgedOrOverdue(ulong version) =>
+        Array.TrueForAll(_neighbors, peer => peer.Acknowledged >= version || peer.Retries > 0);
+
     /// <summary>Handles membership decisions, acknowledgements and this class's own timers.</summary>
     public void Receive(object message, IPartContext context)
     {
@@ -135,13 +139,14 @@ internal sealed class TableSync<TKey, TValue>(
         var (bytes, version) = (0, table.Version);
         foreach (var row in table.After(peer.Acknowledged).Where(row => row.Source != to))
         {
-            rows.Add(new(row.Key, row.Value));
             bytes += sizeOf(row.Key, row.Value);
-            if (rows.Count < limits.RowsMax && bytes < PageLimits.BytesMax)
-                continue;
+            if (rows.Count == limits.RowsMax || (rows.Count > 0 && bytes > PageLimits.BytesMax))
+            {
+                version = row.Version - 1;
+                break;
+            }
 
-            version = row.Version;
-            break;
+            rows.Add(new(row.Key, row.Value));
         }
 
         var isLast = IsComplete && version == table.Version;

@@ -21,8 +21,7 @@ internal sealed partial class AccessPolicy(
     IOptions<PresenceHubOptions> options,
     ProfileWriter profiles,
     DefaultRules defaults,
-    ILogger<AccessPolicy> logger,
-    IEnumerable<IMetaRule>? metaRules = null
+    ILogger<AccessPolicy> logger
 )
 {
     private const int ParallelChecksMax = 8;
@@ -154,8 +153,6 @@ internal sealed partial class AccessPolicy(
 
         // After stamping, because the type may require a field that only the authorizer sets.
         options.Value.RequiredMetas.Check(topic, stamped, tracker.JsonSerializerOptions);
-        foreach (var rule in metaRules ?? [])
-            rule.Check(topic, stamped);
         return stamped;
     }
 

@@ -16,6 +16,8 @@ internal sealed record DefaultRules(PresenceHubOptions Options)
 {
     public const string NeedsUser = "This request requires authentication.";
 
+    public const string NeedsUserToJoin = "Authentication is required to join a topic.";
+
     /// <summary>For the application's own calls to its authorizer. It names their topics, and no anonymous caller is admitted.</summary>
     public static DefaultRules OfDirectCall { get; } = new(new PresenceHubOptions()) { HasUsers = true, Trust = Trust.Topic };
 
@@ -77,7 +79,7 @@ internal sealed record DefaultRules(PresenceHubOptions Options)
                 ? PresenceAccess.Allowed
                 : Refuse(
                     PresenceErrorCode.Unauthenticated,
-                    "Authentication is required to join a topic.",
+                    NeedsUserToJoin,
                     isChosenByPage || !HasUsers
                         ? "To admit guests, set AllowAnonymous = true in PresenceHubOptions"
                         : "To admit guests, override MayJoinAsync in your authorizer"

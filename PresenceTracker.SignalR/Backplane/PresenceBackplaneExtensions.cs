@@ -33,4 +33,22 @@ public static class PresenceBackplaneExtensions
         HubAdmission.ReplaceDefaultHandler(builder.Services);
         return builder;
     }
+
+    /// <summary>Gives one hub our backplane, unless the application registers any backplane, before or after this call.</summary>
+    internal static void AddUnlessAnother<THub>(IServiceCollection services)
+        where THub : Hub
+    {
+        services.TryAddSingleton<BackplaneBudget>();
+
+        // A registration for one hub wins against those for all hubs, so create whichever of those is the last.
+        services.TryAddSingleton(provider =>
+        {
+            var last = services.Last(service => !service.IsKeyedService && service.ServiceType == typeof(HubLifetimeManager<>));
+            var type =
+                last.ImplementationType == typeof(DefaultHubLifetimeManager<>)
+                    ? typeof(BackplaneHubLifetimeManager<>)
+                    : last.ImplementationType!;
+            return (HubLifetimeManager<THub>)ActivatorUtilities.CreateInstance(provider, type.MakeGenericType(typeof(THub)));
+        });
+    }
 }

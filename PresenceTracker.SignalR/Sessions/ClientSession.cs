@@ -6,6 +6,8 @@ namespace PresenceTracker.SignalR.Sessions;
 /// </summary>
 internal sealed class ClientSession : IOutboxOwner, IDisposable
 {
+    private static readonly TimeSpan UntrackedRoomTimeout = TimeSpan.FromSeconds(1);
+
     private readonly SessionExpiry _expiry;
     private RejectedKeyFinder? _rejectedKeys;
     private SessionLogins? _logins;
@@ -142,6 +144,26 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
         return before == _shedBeforeYield ? null : Tracker.Protection.LowPriority.YieldAsync();
     }
 
+    /// <summary>
+    /// Ends the rooms whose presences other code has untracked, so that its next group message does not reach this client.
+    /// </summary>
+    /// <param name="topic">Null for all topics.</param>
+    public async Task LeaveUntrackedRoomsAsync(string? topic)
+    {
+        var rooms = Driver.Read(core =>
+            (
+                from slot in core.Slots.Values
+                where !core.IsDisconnected && (topic ?? slot.Id.Name) == slot.Id.Name
+                where slot.Grant is { Spec.Room: not null, List: not null } || slot.Content.EndingRoom is not null
+                select (slot.Id, Ending: slot.Grant is null ? slot.Content.EndingRoom : null)
+            ).ToList()
+        );
+
+        // A call would wait for an ending room's own untrack. The caller can also be the authorizer, for which the room's calls wait.
+        var leaving = Task.WhenAll(rooms.Select(room => room.Ending?.EndAsync() ?? CallAsync(room.Id, new NoteUntrackedCall())));
+        await leaving.WaitAsync(UntrackedRoomTimeout, Tracker.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
     public void Close(Refusal reason) => Driver.Apply(core => core.Close(reason));
 
     /// <summary>Closes the session or, if its connection outlives the sign-in, ends all its access. A kick can still close it.</summary>
@@ -252,9 +274,11 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
             await report(reason).ConfigureAwait(false);
         else if (kick is not null)
             Close(SessionRegistry.Kicked(kick.Reason ?? ""));
+        else if (CloseReason is null && spec.Room is { } room)
+            await room.ReportRemovedAsync(this, spec.Topic!, reason).ConfigureAwait(false);
         else if (
             CloseReason is null
-            && (!isAddedByServer || spec is { Reads: true, Room: null })
+            && (!isAddedByServer || spec.Reads)
             && !await Client.ReportEndedAsync(spec, reason).ConfigureAwait(false)
         )
             Close(reason);

@@ -93,7 +93,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     public async ValueTask<string?> WriteAsync(ClientSession session, Attempt attempt)
     {
         if (attempt.Change.Write == PresenceWrite.Track)
-            return await TrackAsync(session, RequestOf(session, attempt) with { Meta = MetaToWrite(attempt) }).ConfigureAwait(false);
+            return await TrackAsync(session, RequestOf(session, attempt) with { Place = PlaceToWrite(attempt) }).ConfigureAwait(false);
 
         // The visibility changes first, so that a user who turns invisible shows no new meta.
         var (spec, answer, @ref) = (attempt.Change.Next!, attempt.Answer, attempt.Before!.Ref);
@@ -103,7 +103,9 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         if (attempt.Call is null && !attempt.ChangesMeta && spec.Room is null)
             return @ref;
 
-        var updated = await tracker.UpdateAsync(spec.Topic!, spec.Key!, spec.Owner!, MetaToWrite(attempt)).ConfigureAwait(false);
+        var updated = await tracker
+            .UpdateWithPlaceAsync(spec.Topic!, spec.Key!, spec.Owner!, answer.Meta, PlaceToWrite(attempt))
+            .ConfigureAwait(false);
         return updated.Status == TrackStatus.NotTracked && attempt.Call is not null
             ? throw TopicCall.NotJoined(spec.Topic!)
             : updated.Ref ?? @ref;
@@ -144,11 +146,12 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     private static TrackRequest RequestOf(ClientSession session, Attempt attempt)
     {
         var spec = attempt.Change.Next!;
-        var leaveGrace = spec.Room?.LeaveGraceOf(spec) ?? (session.Client as IPresenceClient)?.LeaveGraceOf(spec.Topic!, spec.Key!);
+        var leaveGrace = spec.Room?.LeaveGraceOf(session, spec)
+            ?? (session.Client as IPresenceClient)?.LeaveGraceOf(spec.Topic!, spec.Key!);
         return new(spec.Topic!, spec.Key!, spec.Owner!, attempt.Answer.Meta, leaveGrace) { IsInvisible = attempt.Answer.IsInvisible };
     }
 
-    private static Meta MetaToWrite(Attempt attempt) => attempt.Change.Next!.Room?.OnWriting(attempt) ?? attempt.Answer.Meta;
+    private static RoomPlace PlaceToWrite(Attempt attempt) => attempt.Change.Next!.Room?.OnWriting(attempt) ?? default;
 
     private static SemaphoreSlim[] NewLocks() => [.. Enumerable.Range(0, 64).Select(_ => new SemaphoreSlim(1, 1))];
 

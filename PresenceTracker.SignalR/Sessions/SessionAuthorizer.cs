@@ -51,8 +51,8 @@ internal sealed class SessionAuthorizer(ClientSession session)
 
         // An invisible presence stays so after a sign-out (no user now, but one earlier), which removes the claims that hid it.
         var staysInvisible = previous.IsInvisible && current.UserId is null && session.Requester.UserIds.Length > 0;
-        var isInvisible = await IsInvisibleAsync(caller, spec.Topic!, spec.Key!, token).ConfigureAwait(false) || staysInvisible;
-        return answer with { IsInvisible = isInvisible, JoinedBy = joinedBy };
+        var isInvisible = await IsInvisibleAsync(caller, spec.Topic!, spec.AccessKey!, token).ConfigureAwait(false) || staysInvisible;
+        return answer with { IsInvisible = isInvisible || spec.IsUnlisted, JoinedBy = joinedBy };
 
         ValueTask<AuthorizerAnswer> CheckAsync(CancellationToken end) => CheckRightsAsync(attempt, end);
         void LogFailure(Exception failure) => session.Registry.LogCheckFailed(failure, LogText.Escape(spec!.Topic ?? ""));
@@ -100,7 +100,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
             checks |= Checks.List;
         if (checks.HasFlag(Checks.Join))
         {
-            join = await policy.CheckJoinAsync(requester, topic, spec.Key!, token).ConfigureAwait(false);
+            join = await policy.CheckJoinAsync(requester, topic, spec.AccessKey!, token).ConfigureAwait(false);
             if (MayStayWithoutPresence(attempt, join))
                 answer = answer with { JoinRefusal = join };
             else if (!checks.HasFlag(Checks.ServerJoin))
@@ -151,7 +151,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
 
         try
         {
-            var meta = await session.Policy.CheckMetaAsync(caller, spec.Topic!, spec.Key!, spec.Meta, token).ConfigureAwait(false);
+            var meta = await session.Policy.CheckMetaAsync(caller, spec.Topic!, spec.AccessKey!, spec.Meta, token).ConfigureAwait(false);
             session.Tracker.Settings.CheckMeta(meta);
             spec.Room?.CheckMeta(meta);
             return meta;

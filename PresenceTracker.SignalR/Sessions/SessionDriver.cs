@@ -198,16 +198,20 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
         var attempt = prepare.Attempt;
         ITopicFollower? list = null;
         ITopicFollower? messages = null;
+        IDisposable? seat = null;
         try
         {
             list = prepare.List is null ? null : await prepare.List.Open(attempt, token).ConfigureAwait(false);
             messages = prepare.Messages is null ? null : await prepare.Messages.Open(attempt, token).ConfigureAwait(false);
             var result = attempt.Call is RequestCall { Read: { } read } ? await read(token).ConfigureAwait(false) : attempt.Answer.Result;
+            if (attempt.Change is { Write: PresenceWrite.Track, Next.Room: { } room })
+                seat = await room.AdmitAsync(session, attempt, list, token).ConfigureAwait(false);
             var admitting = attempt.NeedsAdmission ? session.Registry.Connections.AdmitAsync(session, attempt, token) : default;
-            return new(list, messages, await session.Waits.On(admitting).ConfigureAwait(false), result);
+            return new(list, messages, await session.Waits.On(admitting).ConfigureAwait(false), result) { Seat = seat };
         }
         catch
         {
+            seat?.Dispose();
             await Task.WhenAll((list ?? NoFeed.Instance).EndAsync(), (messages ?? NoFeed.Instance).EndAsync()).ConfigureAwait(false);
             throw;
         }

@@ -57,8 +57,8 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         if ((Options.ConnectionsPerKeyMax ?? Options.TopicsPerKeyMax) is not null)
             open.Start();
 
-        tracker.Events.ConnectionPresenceEnded += (id, topic) =>
-            OfOwner(id)?.Driver.Post(core => core.Call(SlotId.OfTopic(topic), new NoteUntrackedCall()));
+        tracker.Events.ConnectionPresenceEnded += OnPresenceEnded;
+        tracker.Events.OnConnectionUntracked = (id, topic) => OfOwner(id)?.LeaveUntrackedRoomsAsync(topic) ?? Task.CompletedTask;
         tracker.Events.ConnectionPresenceRemoved += OnPresenceRemoved;
         tracker.ConnectionRemoved += OnConnectionRemoved;
         SignOuts = signOuts;
@@ -227,6 +227,12 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     public partial void LogIsInvisibleFailed(Exception exception, string topic);
 
     private void OnBanned(string key, PresenceBan _) => Array.ForEach(Of(key), session => session.Reauthorize());
+
+    private void OnPresenceEnded(string connectionId, PresenceEvent leave)
+    {
+        var call = new NoteUntrackedCall(IsRemoval: leave.Reason == LeaveReason.Removed);
+        OfOwner(connectionId)?.Driver.Post(core => core.Call(SlotId.OfTopic(leave.Presence.Topic), call));
+    }
 
     private void OnPresenceRemoved(string connectionId, PresenceId removed, string text)
     {

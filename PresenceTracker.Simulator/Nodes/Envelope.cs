@@ -42,6 +42,7 @@ internal sealed record GossipEnvelope(SimulatedNode From, NodeId Sender, GossipM
             IsInvisible = entry.IsInvisible,
             LoginStamp = entry.LoginStamp,
             Attempt = entry.Attempt,
+            Place = entry.Place,
             Stamps = entry.Stamps,
         };
 }

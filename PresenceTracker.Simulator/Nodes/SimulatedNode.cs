@@ -49,6 +49,8 @@ internal sealed class SimulatedNode
         LastSeen = new SimulatedLastSeen(this, backlog);
         Logins = new SimulatedLogins(this);
         Add([Coordinator, Monitor, Delivery, Bans, LastSeen, Logins, new SimulatedLeases(this)]);
+        Rooms = new SimulatedRooms(this);
+        Add([Rooms, new SimulatedAdmission(this)]);
     }
 
     public SimulatedCluster Cluster { get; }
@@ -93,6 +95,8 @@ internal sealed class SimulatedNode
     public SimulatedLastSeen LastSeen { get; }
 
     public SimulatedLogins Logins { get; }
+
+    public SimulatedRooms Rooms { get; }
 
     public SimulatedForwarding Forwarding { get; }
 

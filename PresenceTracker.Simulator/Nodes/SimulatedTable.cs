@@ -37,6 +37,7 @@ internal abstract class SimulatedTable(SimulatedNode node, Part name) : Simulate
             {
                 TableMessage.BanPage(var page) => $"BanPage {page.Number} {string.Join(", ", page.Rows)}",
                 TableMessage.LastSeenPage(var page) => $"LastSeenPage {page.Number} {string.Join(", ", page.Rows)}",
+                TableMessage.RoomPage(var page) => $"RoomPage {page.Number} {string.Join(", ", page.Rows)}",
                 _ => $"{To} {Message}",
             };
     }

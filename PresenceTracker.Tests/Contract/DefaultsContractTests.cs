@@ -12,8 +12,9 @@ public sealed class DefaultsContractTests
     {
         var lines =
             from options in PublicTypes
-                .All.Where(type => type.Name.EndsWith("Options", StringComparison.Ordinal))
+                .All.Where(type => !type.IsAbstract && type.Name.EndsWith("Options", StringComparison.Ordinal))
                 .Append(typeof(HubRoomOptions<object>))
+                .Append(typeof(HubRoomOptions<object, object>))
                 .Select(type => Activator.CreateInstance(type)!)
                 .Append(PresenceSettings.From(Config.Empty))
             from property in options.GetType().GetProperties(BindingFlags.Public | BindingFlags.Instance)

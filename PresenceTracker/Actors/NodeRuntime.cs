@@ -1,6 +1,7 @@
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Load;
+using PresenceTracker.Lobbies;
 using PresenceTracker.Logins;
 using PresenceTracker.Messages;
 using PresenceTracker.Protocol.Leases;
@@ -54,6 +55,7 @@ internal sealed class NodeRuntime : INodeContext
         Messages = new MessageExchange(this, Metrics, settings.MessageSendQueueBytesMax);
         StoreHealth = new StoreHealth(Metrics, systemClock);
         Store = store is null ? null : new NodeStore(store, this, Bans, LastSeen, StoreHealth);
+        Rooms = new RoomStates(this, settings, () => Lifecycle.Ready);
         Gauges = new NodeGauges(this);
         Calls = new ShardCalls(this);
         _rejectionLog = new LogThrottle(systemClock);
@@ -133,6 +135,8 @@ internal sealed class NodeRuntime : INodeContext
     public LoginRegistry Logins { get; }
 
     public BanView Bans { get; } = new();
+
+    public RoomStates Rooms { get; }
 
     /// <summary>Null if the node has no store.</summary>
     public NodeStore? Store { get; }

@@ -39,6 +39,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
             IsInvisible = request.IsInvisible,
             LoginStamp = login?.Stamp ?? 0,
             Attempt = login?.Attempt ?? request.Attempt,
+            Place = request.Place,
             CanFailOver = request.CanFailOver,
         };
     }

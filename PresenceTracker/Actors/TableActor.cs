@@ -4,7 +4,7 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>The base of the actors that replicate a table to other nodes: the bans, or the last-seen times.</summary>
+/// <summary>The base of the actors that replicate a table to other nodes: bans, last-seen times or the states of rooms.</summary>
 internal abstract class TableActor(NodeRuntime runtime, Part part) : PeerActor(runtime, part)
 {
     public override void Execute(object effect)

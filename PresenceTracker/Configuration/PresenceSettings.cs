@@ -91,6 +91,7 @@ internal sealed partial class PresenceSettings
         MetaBytesMax = reader.Bytes("limits.meta", 2, WireLimits.MetaBytesMax);
         PresencesMax = reader.Integer("limits.presences", 0, int.MaxValue);
         BansBytesMax = reader.Bytes("limits.bans-size", 16 * 1024, 1024 * 1024 * 1024);
+        RoomsBytesMax = reader.Bytes("limits.rooms-size", 16 * 1024, 1024 * 1024 * 1024);
 
         MessageBytesMax = reader.Bytes("messages.size", 1024, WireLimits.TopicMessageBytesMax);
         MessageSendQueueBytesMax = reader.BytesOrAuto("messages.send-queue", 8 << 20, 1 << 30)
@@ -323,6 +324,9 @@ internal sealed partial class PresenceSettings
     /// bans.
     /// </summary>
     public int BansBytesMax { get; }
+
+    /// <summary>The maximum memory for the states of rooms, in bytes. Above it, this node rejects new rooms.</summary>
+    public int RoomsBytesMax { get; }
 
     /// <summary>The maximum size of a message payload in bytes. 1 KiB to 16 MiB. Default: 1 MiB.</summary>
     public int MessageBytesMax { get; }

@@ -32,6 +32,7 @@ internal static class NodeStartup
 
         // Load the last-seen times before reporting ready, because a rolling upgrade may then stop the last node that has them.
         runtime.Lifecycle.DelayReady(runtime.LastSeen.Loaded.Task);
+        runtime.Lifecycle.DelayReady(runtime.Rooms.Loaded.Task);
         runtime.Lifecycle.DelayReady(runtime.Bans.Enforced.Task);
         if (runtime.Store is not null)
             runtime.Lifecycle.DelayReady(runtime.Store.Startup.WaitForTimesAsync());

@@ -21,6 +21,9 @@ public sealed record TrackRequest(string Topic, string Key, Owner Owner, Meta Me
     /// <summary>Which connection of a client with an ID tracks the presence. If the owner has a login, its value is used instead.</summary>
     internal ClientAttempt Attempt { get; init; }
 
+    /// <inheritdoc cref="Presence.Place"/>
+    internal RoomPlace Place { get; init; }
+
     /// <inheritdoc cref="Protocol.Replication.WriteOperation.Track.CanFailOver"/>
     internal bool CanFailOver { get; init; }
 }

@@ -34,10 +34,16 @@ internal sealed class NodeEvents
     public event Action<string, PresenceBan>? BanLoaded;
 
     /// <summary>
-    /// Raised with the connection id and the topic when a call, as opposed to a timeout, has ended a presence of a connection on any node.
+    /// Raised with the connection id and the leave when a call, as opposed to a timeout, has ended a presence of a connection on any node.
     /// Raised on a thread of the tracker, so a handler must not block.
     /// </summary>
-    public event Action<string, string>? ConnectionPresenceEnded;
+    public event Action<string, PresenceEvent>? ConnectionPresenceEnded;
+
+    /// <summary>
+    /// Called with the connection id and the topic, or null for all topics, before a local call that has untracked it returns. Unlike
+    /// <see cref="ConnectionPresenceEnded"/>, this is ordered with what the caller does next.
+    /// </summary>
+    public Func<string, string?, Task>? OnConnectionUntracked { get; set; }
 
     /// <summary>
     /// Raised with the connection id, the presence and the reason when a moderator has removed a presence of this node without closing its
@@ -143,6 +149,21 @@ internal sealed class NodeEvents
         }
     }
 
+    /// <summary>Makes a caller's untrack wait for <see cref="OnConnectionUntracked"/>.</summary>
+    public Task<T> AfterUntrackAsync<T>(Task<T> untracking, Owner owner, string? topic)
+    {
+        return OnConnectionUntracked is { } handler && owner is Owner.ConnectionOwner connection
+            ? WaitAsync(untracking, handler, connection.ConnectionId, topic)
+            : untracking;
+
+        static async Task<T> WaitAsync(Task<T> untracking, Func<string, string?, Task> handler, string connectionId, string? topic)
+        {
+            var result = await untracking.ConfigureAwait(false);
+            await handler(connectionId, topic).ConfigureAwait(false);
+            return result;
+        }
+    }
+
     public void RaiseRemovals(ChangeBatch batch)
     {
         if (ConnectionPresenceEnded is not { } handlers)
@@ -159,7 +180,7 @@ internal sealed class NodeEvents
                     && Owner.ConnectionOwner.IsId(owner)
                     && (viewsByTopic is null || !Contains(viewsByTopic[diff.Topic], change.Presence.Key, owner))
                 )
-                    Raise(handlers, nameof(ConnectionPresenceEnded), Owner.ConnectionOwner.Of(owner).ConnectionId, diff.Topic);
+                    Raise(handlers, nameof(ConnectionPresenceEnded), Owner.ConnectionOwner.Of(owner).ConnectionId, change);
             }
         }
     }

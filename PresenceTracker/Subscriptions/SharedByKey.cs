@@ -15,6 +15,9 @@ internal sealed class SharedByKey<TKey, TValue>(Func<TValue, bool>? hasFailed = 
     /// <summary>The current object of each key. Enumerating them takes no lock.</summary>
     public IEnumerable<TValue> All => _current.Select(entry => entry.Value);
 
+    /// <summary>Returns the current object of a key, without a reference to it.</summary>
+    public TValue? Find(TKey key) => _current.GetValueOrDefault(key);
+
     /// <param name="start">Creates the object if there is none. It runs under a lock.</param>
     public TValue Acquire(TKey key, Func<TValue> start)
     {

@@ -164,6 +164,13 @@ internal static class ChangesCodec
             encoded.ClientAttempt = UnsafeByteOperations.UnsafeWrap(bytes);
         }
 
+        if (entry.Place is { IsSet: true } place)
+        {
+            var bytes = new byte[RoomPlace.Bytes];
+            place.Write(bytes);
+            encoded.Place = UnsafeByteOperations.UnsafeWrap(bytes);
+        }
+
         // The first join time is relative to the node's incarnation counter, which is about its start time in Unix seconds.
         var sinceStep = unchecked((int)(entry.SinceUnixSeconds - (sinceBefore ?? (long)entry.Node.Incarnation.Counter)));
         if (sinceBefore is null ? entry.SinceUnixSeconds > 0 : sinceStep != 0)
@@ -240,9 +247,15 @@ internal static class ChangesCodec
             IsInvisible = isInvisible,
             LoginStamp = (long)loginStamp,
             Attempt = attempt,
+            Place = fields.Has(Schema.Entry.PlaceFieldNumber) ? DecodePlace(fields.Bytes(Schema.Entry.PlaceFieldNumber), term) : default,
             Stamps = LeaseCodec.DecodeStamps(fields.Bytes(Schema.Entry.StampsFieldNumber)),
         };
     }
+
+    private static RoomPlace DecodePlace(ReadOnlySpan<byte> bytes, int term) =>
+        term == 0 && bytes.Length == RoomPlace.Bytes
+            ? RoomPlace.Read(bytes)
+            : throw new WireFormatException($"a place in a room does not have {RoomPlace.Bytes} bytes, or belongs to a lease");
 
     private static ClientAttempt DecodeAttempt(in FieldIndex fields) =>
         fields.Bytes(Schema.Entry.ClientAttemptFieldNumber) is var bytes && bytes.Length == ClientAttempt.Bytes

@@ -32,6 +32,7 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
         .. BroadcastCodec.Kinds,
         .. DeliveryCodec.Kinds,
         .. TableCodec.Kinds,
+        .. RoomCodec.Kinds,
         .. ClientCodec.Kinds,
         MessageKind.Of<PresenceNews, PresenceNews>("pn", NewsCodec.DecodePublished),
     ];
@@ -84,6 +85,7 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
             BroadcastEnvelope broadcast => Manifests[broadcast.Message.GetType()],
             DeliveryEnvelope delivery => Manifests[delivery.Message.GetType()],
             TableEnvelope table => Manifests[table.Message.GetType()],
+            ClaimEnvelope claim => Manifests[claim.Message.GetType()],
             ClientEnvelope client => Manifests[client.Message.GetType()],
             PresenceNews => Manifests[typeof(PresenceNews)],
             _ => throw new WireFormatException($"{o.GetType()} is not part of the wire format"),
@@ -142,6 +144,7 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
             BroadcastEnvelope(var from, var message) => SenderCodec.Prepend(from, BroadcastCodec.Encode(message, from)),
             DeliveryEnvelope(var from, var message) => SenderCodec.Prepend(from, DeliveryCodec.Encode(message)),
             TableEnvelope(var from, var message) => SenderCodec.Prepend(from, TableCodec.Encode(message)),
+            ClaimEnvelope(var from, var message) => SenderCodec.Prepend(from, RoomCodec.Encode(message)),
             ClientEnvelope client => ClientCodec.Encode(client).ToByteArray(),
             PresenceNews news => NewsCodec.Encode(news).ToByteArray(),
             _ => throw new WireFormatException($"{obj.GetType()} is not part of the wire format"),

@@ -5,13 +5,14 @@ using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>Encodes and decodes the messages of the replicated tables: bans and last-seen times.</summary>
+/// <summary>Encodes and decodes the messages of the replicated tables: bans, last-seen times and the states of rooms.</summary>
 internal static class TableCodec
 {
     public static MessageKind[] Kinds =>
         [
             Kind("tb", (in fields) => new TableMessage.BanPage(DecodePage(fields, DecodeBan))),
             Kind("ts", (in fields) => new TableMessage.LastSeenPage(DecodePage(fields, DecodeLastSeen))),
+            Kind("tr", (in fields) => new TableMessage.RoomPage(DecodePage(fields, RoomCodec.RowDecoder()))),
             Kind("ta", (in fields) => new TableMessage.PageAck(fields.Number(Schema.PageAck.NumberFieldNumber))),
         ];
 
@@ -30,6 +31,13 @@ internal static class TableCodec
                 To = page.To,
                 Number = page.Number,
                 Rows = { page.Rows.Select(Encode) },
+                Last = page.IsLast,
+            },
+            TableMessage.RoomPage(var page) => new Schema.RoomPage
+            {
+                To = page.To,
+                Number = page.Number,
+                Rows = { page.Rows.Select(RoomCodec.Encode) },
                 Last = page.IsLast,
             },
             TableMessage.PageAck(var number) => new Schema.PageAck { Number = number },
@@ -108,7 +116,7 @@ internal static class TableCodec
             : throw new WireFormatException("a last-seen rank is not a valid time");
     }
 
-    private static long DecodeTime(in FieldIndex fields, int field) =>
+    public static long DecodeTime(in FieldIndex fields, int field) =>
         fields.Number(field) is var ticks and <= (ulong)UtcTicks.Max
             ? (long)ticks
             : throw new WireFormatException("a time after the year 9999");

@@ -6,10 +6,15 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Hubs.Rooms;
 
 namespace PresenceTracker.SignalR.Hubs.Admission;
 
-/// <summary>Fails the startup if an <see cref="EndpointGuard"/> could not be enforced under Azure SignalR Service.</summary>
+/// <summary>
+/// Fails the startup if an <see cref="EndpointGuard"/> could not be enforced under Azure SignalR Service, or if the service
+/// would move connections between servers.
+/// </summary>
 internal sealed class AzureSignalRGuards(IServiceProvider services) : IStartupFilter
 {
     private readonly ConcurrentDictionary<Type, bool> _requiresApiKey = new();
@@ -55,9 +60,36 @@ internal sealed class AzureSignalRGuards(IServiceProvider services) : IStartupFi
         app =>
         {
             next(app);
-            if (IsServiceInUse(services))
-                ThrowIfRoutesDisagree(services.GetRequiredService<EndpointDataSource>().Endpoints);
+            if (!IsServiceInUse(services))
+                return;
+
+            var endpoints = services.GetRequiredService<EndpointDataSource>().Endpoints;
+            ThrowIfRoutesDisagree(endpoints);
+            ThrowIfClientsMigrate(endpoints);
         };
+
+    // A migrated connection has no rooms or subscriptions on its new server, and its client does not notice. AddPresence<THub> is not
+    // affected, because it tracks each connection in OnConnectedAsync.
+    private void ThrowIfClientsMigrate(IEnumerable<Endpoint> endpoints)
+    {
+        var hubs = endpoints.Select(endpoint => endpoint.Metadata.GetMetadata<HubMetadata>()?.HubType).OfType<Type>();
+        if (hubs.FirstOrDefault(hub => hub.IsAssignableTo(typeof(PresenceHub)) || RoomHub.HasRooms(services, hub)) is not { } affected)
+            return;
+
+        // Public members of the SDK, on which this package does not depend.
+        var sdk = services.GetServices<MatcherPolicy>().First(IsAzurePolicy).GetType().Assembly;
+        var type = typeof(IOptions<>).MakeGenericType(sdk.GetType("Microsoft.Azure.SignalR.ServiceOptions", throwOnError: true)!);
+        var options = ((IOptions<object>)services.GetRequiredService(type)).Value;
+        if (ValueOf(ValueOf(options, "GracefulShutdown"), "Mode")?.ToString() == "MigrateClients")
+        {
+            throw new InvalidOperationException(
+                $"The clients of {affected.Name} would lose their presences without notice under GracefulShutdownMode.MigrateClients. "
+                    + "In AddAzureSignalR, set options.GracefulShutdown.Mode = GracefulShutdownMode.Off, so that they reconnect."
+            );
+        }
+
+        static object? ValueOf(object? target, string property) => target?.GetType().GetProperty(property)?.GetValue(target);
+    }
 
     // The SDK serves all routes of a hub type with the metadata of whichever route is requested first.
     private static void ThrowIfRoutesDisagree(IEnumerable<Endpoint> endpoints)

@@ -38,6 +38,7 @@ internal class GatedConnectionHandler<THub>(
             needsBans: ServesPresence(services),
             needsMemory: ServesPresence(services) || UsesHubPresence() || RoomHub.HasRooms(services, typeof(THub))
         );
+    private readonly bool _hasRooms = RoomHub.HasRooms(services, typeof(THub));
     private TimeProvider? _time;
 
     public override async Task OnConnectedAsync(ConnectionContext connection)
@@ -48,8 +49,19 @@ internal class GatedConnectionHandler<THub>(
 
         using var memory = _admission.CountMemory(typeof(THub));
         using var live = _admission.Open(connection);
+        if (_hasRooms && !await WaitUntilReadyAsync(connection).ConfigureAwait(false))
+            return;
+
         ClientActivity.Watch(connection, live, _time ??= ApplicationClock.Of(services));
         await base.OnConnectedAsync(connection).ConfigureAwait(false);
+    }
+
+    // A hub method decides on the members and the state of a room, which a node that has just started does not have yet.
+    private async Task<bool> WaitUntilReadyAsync(ConnectionContext connection)
+    {
+        var ready = services.GetRequiredService<Tracker>().Lifecycle.Ready;
+        await ready.WaitAsync(connection.ConnectionClosed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return ready.IsCompletedSuccessfully;
     }
 
     private static bool UsesHubPresence() =>

@@ -1,4 +1,6 @@
 using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.Owners;
+using PresenceTracker.Protocol.Removals;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Hubs.Rooms;
 
@@ -13,12 +15,13 @@ namespace PresenceTracker;
 /// another hub causes an <see cref="InvalidOperationException"/>.
 /// </remarks>
 /// <typeparam name="TMeta">What the room stores for each member, such as a name. It must serialize to a JSON object, and back.</typeparam>
-public sealed class HubRooms<TMeta>
+public class HubRooms<TMeta>
 {
     private readonly HubPresence _presence;
-    private readonly RoomDirectory<TMeta> _rooms;
 
-    internal HubRooms(HubPresence presence, RoomDirectory<TMeta> rooms) => (_presence, _rooms) = (presence, rooms);
+    internal HubRooms(HubPresence presence, RoomRegistry<TMeta> rooms) => (_presence, Rooms) = (presence, rooms);
+
+    private protected RoomRegistry<TMeta> Rooms { get; }
 
     /// <summary>
     /// Adds the caller to the room, and to the SignalR group of the same name. A connection can be in several rooms. If it is in this one
@@ -35,7 +38,15 @@ public sealed class HubRooms<TMeta>
     /// The name is blank, too long or reserved, the meta is invalid or too large, or the caller may not enter.
     /// </exception>
     public Task EnterAsync(HubCallerContext connection, string room, TMeta meta) =>
-        CallAsync(connection, room, client => client.EnterAsync(room, meta));
+        CallAsync(connection, room, client => client.EnterAsync(room, meta, isUnlisted: false));
+
+    /// <summary>
+    /// Like <see cref="EnterAsync"/>, for a viewer: the caller gets the room's callbacks and group messages, but is in no list or count.
+    /// The admission rule does not run. To make the viewer a member, call <see cref="EnterAsync"/>.
+    /// </summary>
+    /// <inheritdoc cref="EnterAsync" path="/exception"/>
+    public Task EnterUnlistedAsync(HubCallerContext connection, string room, TMeta meta) =>
+        CallAsync(connection, room, client => client.EnterAsync(room, meta, isUnlisted: true));
 
     /// <summary>
     /// Replaces the caller's meta. Of several updates within <see cref="PresenceHubOptions.UpdateInterval"/>, the first is published at
@@ -64,10 +75,11 @@ public sealed class HubRooms<TMeta>
     public RoomMember<TMeta>? Find(HubCallerContext connection, string room) => ClientOf(connection).Find(room);
 
     /// <summary>
-    /// Returns the room's members for your server's code, in the order of joining, without invisible ones. It checks no access and hides no
-    /// blocked user, so call <see cref="ListAsync"/> for a list that goes to a client. A room that does not exist is empty.
+    /// Returns the room's members for your server's code, in the order of joining, without invisible ones. It has all updates that were
+    /// made on this server. It checks no access and hides no blocked user, so call <see cref="ListAsync"/> for a list that goes to a
+    /// client. A room that does not exist is empty.
     /// </summary>
-    public IReadOnlyList<RoomMember<TMeta>> List(string room) => _rooms.List(room);
+    public IReadOnlyList<RoomMember<TMeta>> List(string room) => Rooms.List(room);
 
     /// <summary>
     /// Returns the members that the caller may see, in the order of joining. A member of the room gets the list of its last completed
@@ -79,18 +91,111 @@ public sealed class HubRooms<TMeta>
     /// </remarks>
     /// <exception cref="HubException">The name is blank, too long or reserved, or the caller may not list the room.</exception>
     public Task<IReadOnlyList<RoomMember<TMeta>>> ListAsync(HubCallerContext connection, string room) =>
-        _presence.CallAsync(connection, (_rooms.TopicOf(room), null), () => ClientOf(connection).ListAsync(room));
+        _presence.CallAsync(connection, (Rooms.TopicOf(room), null), () =>
+            ForPlayerAsync(room, () => ClientOf(connection).ListAsync(room))
+        );
 
-    private Task CallAsync(HubCallerContext connection, string room, Func<RoomClient<TMeta>, Task> call) =>
-        _presence.CallAsync(connection, (_rooms.TopicOf(room), null), () => call(ClientOf(connection)));
+    /// <summary>Returns the rooms that have a member or a state, ordered by name. It checks no access and hides no blocked user.</summary>
+    public IReadOnlyList<RoomInfo> ListRooms() => DirectoryEntry.ToInfos(Rooms.Directory.List(HiddenKeys.None));
+
+    /// <summary>
+    /// Runs the <c>OnRoomsChanged</c> callback for the caller now, and whenever the list of rooms has changed, until the connection ends or
+    /// you call <see cref="UnwatchRoomsAsync"/>. The list has all rooms, so check in your hub method whether the caller may see it.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The callback is not set.</exception>
+    public Task WatchRoomsAsync(HubCallerContext connection) => CallAsync(connection, room: "", client => client.WatchRoomsAsync());
+
+    /// <summary>Ends the caller's <c>OnRoomsChanged</c> callbacks. Does nothing if it does not watch the list of rooms.</summary>
+    public Task UnwatchRoomsAsync(HubCallerContext connection) => CallAsync(connection, room: "", client => client.UnwatchRoomsAsync());
+
+    /// <summary>
+    /// Removes a member or a viewer from a room, on any server. Its connections stay open, get <see cref="HubRoomOptions.OnRemoved"/>, and
+    /// can enter again.
+    /// </summary>
+    /// <param name="memberId">The member's <see cref="RoomMember{TMeta}.Id"/>. A user ID removes all connections of that user.</param>
+    /// <param name="reason">For the removed clients. At most 256 bytes in UTF-8.</param>
+    /// <returns>False if no such member was found.</returns>
+    /// <exception cref="HubException">The name, the ID or the reason is invalid.</exception>
+    public Task<bool> RemoveAsync(string room, string memberId, string reason = "", CancellationToken cancellationToken = default) =>
+        RunAsync(room, async topic =>
+        {
+            Rooms.Tracker.Settings.CheckKey(memberId);
+            RemovalFilter[] filters = [new(topic, memberId, Owner: null), new(topic, Key: null, Owner.Connection(memberId).Id)];
+            var removals = filters.Select(filter =>
+                Rooms.Tracker.RemoveMatchingAsync(filter, reason, disconnect: false, cancellationToken)
+            );
+            return (await Task.WhenAll(removals).ConfigureAwait(false)).Any(removal => removal.Count > 0);
+        });
+
+    /// <summary>
+    /// Bans a user from a room, as <see cref="Tracker.BanAsync"/> does from a topic. Their connections in that room are closed.
+    /// </summary>
+    /// <param name="key">The member's <see cref="RoomMember{TMeta}.Key"/>. A guest has a new key after a page reload.</param>
+    /// <exception cref="HubException">The name, the key, the time or the reason is invalid.</exception>
+    public Task BanAsync(string room, string key, TimeSpan time, string reason = "", CancellationToken cancellationToken = default) =>
+        RunAsync(room, topic => Rooms.Tracker.BanAsync(key, time, reason, topic, cancellationToken));
+
+    /// <summary>
+    /// Removes all members and viewers from a room, as <see cref="RemoveAsync"/> does, and discards its state. The next entry or update
+    /// opens the room afresh.
+    /// </summary>
+    /// <param name="reason">For the removed clients. At most 256 bytes in UTF-8.</param>
+    /// <exception cref="HubException">The name or the reason is invalid.</exception>
+    public Task CloseAsync(string room, string reason = "", CancellationToken cancellationToken = default) => RunAsync(room, async topic =>
+        {
+            // The members go first, so that no callback shows them an empty state. The token cannot stop the second step.
+            cancellationToken.ThrowIfCancellationRequested();
+            var removal = await Rooms
+                .Tracker.RemoveMatchingAsync(new(topic, Key: null, Owner: null), reason, disconnect: false, CancellationToken.None)
+                .ConfigureAwait(false);
+            if (Rooms.Kind.IdleTimeout is { } idleTimeout)
+                await Rooms.Tracker.RoomStates.CloseAsync(topic, idleTimeout, CancellationToken.None).ConfigureAwait(false);
+            return removal;
+        });
+
+    /// <summary>
+    /// Runs a call that needs no connection, and throws its rejection as a <see cref="HubException"/> for a hub's client.
+    /// </summary>
+    /// <param name="call">Gets the room's topic.</param>
+    private protected async Task<T> RunAsync<T>(string room, Func<string, Task<T>> call)
+    {
+        try
+        {
+            Rooms.CheckName(room);
+            return await ForPlayerAsync(room, () => call(Rooms.TopicOf(room))).ConfigureAwait(false);
+        }
+        catch (PresenceException rejected) when (rejected is not TrackerStoppedException)
+        {
+            throw Refusal.Of(rejected).ToHubException();
+        }
+    }
+
+    private Task<bool> CallAsync(HubCallerContext connection, string room, Func<RoomClient<TMeta>, Task> call) =>
+        _presence.CallAsync(connection, (Rooms.TopicOf(room), null), () => ForPlayerAsync(room, async () =>
+            {
+                await call(ClientOf(connection)).ConfigureAwait(false);
+                return true;
+            }));
+
+    private async Task<T> ForPlayerAsync<T>(string room, Func<Task<T>> call)
+    {
+        try
+        {
+            return await call().ConfigureAwait(false);
+        }
+        catch (PresenceException rejected) when (RoomErrors.ForPlayer(rejected, room, Rooms.Log) is { } reworded)
+        {
+            throw reworded;
+        }
+    }
 
     private RoomClient<TMeta> ClientOf(HubCallerContext connection)
     {
         var client = _presence.Connections.OfAnyProtocol(connection);
-        return client.HubType == _rooms.Hub
-            ? new(client, _rooms)
+        return client.HubType == Rooms.Hub
+            ? new(client, Rooms)
             : throw new InvalidOperationException(
-                $"The rooms with the meta type {typeof(TMeta).Name} belong to the hub {_rooms.Hub.Name}, but this connection belongs to "
+                $"The rooms with the meta type {typeof(TMeta).Name} belong to the hub {Rooms.Hub.Name}, but this connection belongs to "
                     + $"{client.HubType.Name}. Call AddPresenceRooms for that hub, with a meta type of its own."
             );
     }

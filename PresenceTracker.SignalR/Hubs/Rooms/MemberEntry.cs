@@ -2,15 +2,29 @@ using PresenceTracker.Owners;
 
 namespace PresenceTracker.SignalR.Hubs.Rooms;
 
-/// <summary>One member of a room, with its meta still in JSON. It depends only on replicated data, so all nodes agree on it.</summary>
-/// <param name="Shown">The presence whose meta was written last.</param>
-/// <param name="JoinedAt">The earliest <see cref="MemberOrder.JoinedAt"/> of its presences.</param>
-/// <param name="Revision">That of <paramref name="Shown"/>.</param>
-internal sealed record MemberEntry(string Id, Presence Shown, long JoinedAt, long Revision, bool HasOnePresence)
+/// <summary>
+/// One member of a room, with its meta still in JSON. This type decides which of a member's connections counts: the member has the place
+/// of the one that entered first, and the meta that was set last. It depends only on replicated data, so all nodes agree on it.
+/// </summary>
+/// <param name="Shown">The presence whose meta was set last.</param>
+/// <param name="Place">
+/// The earliest <c>JoinedAt</c> of the member's presences, and the <c>MetaSetAt</c> of <paramref name="Shown"/>.
+/// </param>
+internal sealed record MemberEntry(string Id, Presence Shown, Meta Meta, RoomPlace Place)
 {
+    /// <summary>Begins the key of a guest that has a client ID. A key that outlives the connection lets a reconnect supersede it.</summary>
+    public const string ClientKeyPrefix = "presence-client:";
+
     public string Key => Shown.Key;
 
-    public Meta Meta => MemberOrder.RemoveFrom(Shown.Meta);
+    public bool HasOnePresence { get; private init; } = true;
+
+    /// <summary>False for a presence that other code has tracked in the room's topic.</summary>
+    public bool HasEntered { get; private init; }
+
+    /// <summary>Whether each connection of the key is a member of its own.</summary>
+    public static bool IsSplit(string key, bool isPerConnection) =>
+        isPerConnection || key.StartsWith(ClientKeyPrefix, StringComparison.Ordinal);
 
     /// <summary>Returns the members of one key: a single one, or one for each connection.</summary>
     public static MemberEntry[] AllOf(KeyPresences presences, bool isPerConnection) =>
@@ -23,32 +37,33 @@ internal sealed record MemberEntry(string Id, Presence Shown, long JoinedAt, lon
                     .GroupBy(entry => entry.Id, (_, same) => same.Aggregate(Merge)),
             ];
 
-    public static int CompareOrder(MemberEntry one, MemberEntry other) =>
-        one.JoinedAt == other.JoinedAt ? string.CompareOrdinal(one.Id, other.Id) : one.JoinedAt.CompareTo(other.JoinedAt);
+    public static MemberEntry Of(Presence presence, bool isPerConnection)
+    {
+        var meta = presence.Meta;
+        var place = presence.Place.IsSet ? presence.Place : PreviousReleasePlace.TakeFrom(ref meta);
+        var id = IsSplit(presence.Key, isPerConnection) ? (Owner.Of(presence) as Owner.ConnectionOwner)?.ConnectionId : null;
 
-    /// <summary>The member keeps its place, and shows the meta that this connection writes.</summary>
-    public MemberOrder OrderAfterWriteBy(string connectionId) =>
-        new(JoinedAt, ConnectionIdOf(Shown) == connectionId ? Math.Max(Revision, 0) : Revision + 1);
+        // A presence without a place is the last of its second, and its meta loses.
+        var lastTick = DateTimeOffset.FromUnixTimeSeconds(presence.SinceUnixSeconds + 1).UtcTicks - 1;
+        return new(id ?? presence.Key, presence, meta, place.IsSet ? place : new(lastTick, MetaSetAt: -1)) { HasEntered = place.IsSet };
+    }
+
+    public static int CompareOrder(MemberEntry one, MemberEntry other) =>
+        one.Place.JoinedAt == other.Place.JoinedAt
+            ? string.CompareOrdinal(one.Id, other.Id)
+            : one.Place.JoinedAt.CompareTo(other.Place.JoinedAt);
 
     public bool HasSameMeta(MemberEntry other) => Shown == other.Shown || Meta.StructurallyEquals(other.Meta);
 
     /// <summary>Whether the member's only connection has left and entered again. A new connection is a reconnect instead.</summary>
     public bool IsReentryOf(MemberEntry earlier) =>
-        JoinedAt > earlier.JoinedAt && HasOnePresence && earlier.HasOnePresence && Shown.HasSameId(earlier.Shown);
+        Place.JoinedAt > earlier.Place.JoinedAt && HasOnePresence && earlier.HasOnePresence && Shown.HasSameId(earlier.Shown);
 
-    private static MemberEntry Of(Presence presence, bool isPerConnection)
+    // Of metas that were set at the same time, that of the key's later presence wins, because every node has them in the same order.
+    private static MemberEntry Merge(MemberEntry one, MemberEntry other)
     {
-        var (joinedAt, revision) = MemberOrder.Of(presence);
-        return new((isPerConnection ? ConnectionIdOf(presence) : null) ?? presence.Key, presence, joinedAt, revision, HasOnePresence: true);
+        var shown = one.Place.MetaSetAt > other.Place.MetaSetAt ? one : other;
+        var joinedAt = Math.Min(one.Place.JoinedAt, other.Place.JoinedAt);
+        return shown with { Place = shown.Place with { JoinedAt = joinedAt }, HasOnePresence = false };
     }
-
-    private static string? ConnectionIdOf(Presence presence) => (Owner.Of(presence) as Owner.ConnectionOwner)?.ConnectionId;
-
-    // Of equal revisions, the later presence of the key wins, because every node has them in the same order.
-    private static MemberEntry Merge(MemberEntry one, MemberEntry other) =>
-        (one.Revision > other.Revision ? one : other) with
-        {
-            JoinedAt = Math.Min(one.JoinedAt, other.JoinedAt),
-            HasOnePresence = false,
-        };
 }

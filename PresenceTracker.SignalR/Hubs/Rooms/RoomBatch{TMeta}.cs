@@ -4,10 +4,15 @@ namespace PresenceTracker.SignalR.Hubs.Rooms;
 /// Translates a change of a room's topic into changes of its members. The cost follows the changed keys, and the first callback that needs
 /// the result pays it for all. Thread-safe.
 /// </summary>
-internal sealed class RoomBatch<TMeta>(MemberList<TMeta> room, TopicView before, TopicView after, string[] keys)
+/// <param name="keys">The keys to compare; null for all that differ.</param>
+internal sealed class RoomBatch<TMeta>(MemberList<TMeta> room, TopicView before, TopicView after, string[]? keys)
 {
     // Created by LazyInitializer, and held while the steps are computed.
     private object? _gate;
+
+    public TopicView Before => before;
+
+    public TopicView After => after;
 
     /// <summary>
     /// One for each call of the callback. There is none if no member has changed, as after a page reload. There are two if a connection has
@@ -21,7 +26,7 @@ internal sealed class RoomBatch<TMeta>(MemberList<TMeta> room, TopicView before,
         List<RoomMember<TMeta>> changed = [];
         List<RoomMember<TMeta>> left = [];
         var (isReordered, hasReentry) = (false, false);
-        foreach (var key in keys)
+        foreach (var key in keys ?? after.KeysChangedSince(before))
         {
             var earlier = room.EntriesOf(before, key).ToDictionary(entry => entry.Id);
             foreach (var entry in room.EntriesOf(after, key))
@@ -30,7 +35,7 @@ internal sealed class RoomBatch<TMeta>(MemberList<TMeta> room, TopicView before,
                 var isReentry = previous is not null && entry.IsReentryOf(previous);
                 if (previous is not null && !isReentry && entry.HasSameMeta(previous))
                 {
-                    isReordered |= entry.JoinedAt != previous.JoinedAt;
+                    isReordered |= entry.Place.JoinedAt != previous.Place.JoinedAt;
                     continue;
                 }
 

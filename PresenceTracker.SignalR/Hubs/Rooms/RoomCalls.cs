@@ -5,6 +5,10 @@ namespace PresenceTracker.SignalR.Hubs.Rooms;
 /// <summary>A join whose list feed is the membership, so that the presence, the callbacks and the group always end together.</summary>
 internal sealed record EnterRoomCall(IRoomRules Rules, string Key, Meta Meta, FeedSource Membership) : TopicCall
 {
+    public long MetaSetAt { get; init; }
+
+    public bool IsUnlisted { get; init; }
+
     public override Change Plan(Slot slot)
     {
         var before = slot.Grant?.Spec ?? new SubscriptionSpec(slot.Id.Name);
@@ -23,6 +27,9 @@ internal sealed record EnterRoomCall(IRoomRules Rules, string Key, Meta Meta, Fe
             Key = Key,
             Owner = slot.Core.Owner,
             Meta = Meta,
+            MetaSetAt = MetaSetAt,
+            IsUnlisted = IsUnlisted,
+            IsGuest = Key == slot.Core.Owner!.ConnectionId || MemberEntry.IsSplit(Key, isPerConnection: false),
             List = Membership,
             JoinedWith = FeedKind.None,
             HasClientJoined = true,
@@ -33,11 +40,11 @@ internal sealed record EnterRoomCall(IRoomRules Rules, string Key, Meta Meta, Fe
     }
 }
 
-internal sealed record UpdateRoomCall(string Room, Meta Meta) : TopicCall
+internal sealed record UpdateRoomCall(string Room, Meta Meta, long MetaSetAt) : TopicCall
 {
     public override Change Plan(Slot slot) =>
         slot.Grant?.Spec is { Room: not null } spec
-            ? new(spec with { Meta = Meta }, Checks.Meta, PresenceWrite.Update)
+            ? new(spec with { Meta = Meta, MetaSetAt = MetaSetAt }, Checks.Meta, PresenceWrite.Update)
             : throw new PresenceRefusedException(
                 $"This connection is not in the room '{Room}'. Enter it first.",
                 PresenceErrorCode.NotJoined

@@ -1,18 +1,22 @@
+using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.SignalR.Hubs.Rooms;
 
 /// <summary>Turns the calls of one connection about rooms into calls of its session, which holds all their state.</summary>
-internal sealed class RoomClient<TMeta>(HubClient client, RoomDirectory<TMeta> rooms)
+internal sealed class RoomClient<TMeta>(HubClient client, RoomRegistry<TMeta> rooms)
 {
-    public async Task EnterAsync(string room, TMeta meta)
+    // No topic is empty, so no other reader of a hub connection has this slot.
+    private static readonly SlotId DirectorySlot = new(SlotKind.Reader);
+
+    public async Task EnterAsync(string room, TMeta meta, bool isUnlisted)
     {
         rooms.CheckName(room);
-        var key = client.Caller.UserId ?? client.Caller.ConnectionId;
+        var key = MembershipIn(room)?.Key ?? client.Caller.UserId ?? GuestKey();
         rooms.Tracker.Settings.CheckKey(key);
-        var source = new FeedSource((_, token) => rooms.OpenAsync(client, room, key, token));
-        var grant = (Grant)(await CallAsync(room, new EnterRoomCall(rooms, key, Serialize(meta), source)).ConfigureAwait(false))!;
-        var membership = (RoomMembership<TMeta>)grant.List!;
+        var source = new FeedSource((_, _) => rooms.OpenAsync(client, room, key));
+        var call = new EnterRoomCall(rooms, key, Serialize(meta), source) { MetaSetAt = NextMetaTime(room, key), IsUnlisted = isUnlisted };
+        var membership = (RoomMembership<TMeta>)((Grant)(await CallAsync(room, call).ConfigureAwait(false))!).List!;
         try
         {
             await membership.JoinedGroup.ConfigureAwait(false);
@@ -36,23 +40,34 @@ internal sealed class RoomClient<TMeta>(HubClient client, RoomDirectory<TMeta> r
     public Task UpdateAsync(string room, TMeta meta)
     {
         rooms.CheckName(room);
-        return CallAsync(room, new UpdateRoomCall(room, Serialize(meta)));
+        var membership = MembershipIn(room);
+        membership?.OnUpdating();
+        return CallAsync(room, new UpdateRoomCall(room, Serialize(meta), NextMetaTime(room, membership?.Key ?? "")));
     }
 
-    public Task LeaveAsync(string room) => CallAsync(room, new LeaveRoomCall());
-
-    public RoomMember<TMeta>? Find(string room) => Read(room) is var (membership, pending) ? membership.Current(pending) : null;
-
-    public RoomMember<TMeta>? FindLatest()
+    public async Task LeaveAsync(string room)
     {
-        var latest = client.Session.Driver.Read(core => core.Slots.Values.Select(StateOf).MaxBy(state => state?.Membership.Number));
-        return latest?.Membership.Current(latest.Pending);
+        var callbacks = MembershipIn(room)?.Callbacks;
+        await CallAsync(room, new LeaveRoomCall()).ConfigureAwait(false);
+
+        // A write that has begun must not follow the method's result.
+        if (callbacks is not null)
+            await callbacks.Runner.EndAsync().WaitAsync(client.Aborted).ConfigureAwait(false);
     }
+
+    public RoomMember<TMeta>? Find(string room) => MembershipIn(room)?.Current();
+
+    public RoomMember<TMeta>? FindLatest() =>
+        client
+            .Session.Driver.Read(core =>
+                core.Slots.Values.Select(slot => slot.Grant?.List).OfType<RoomMembership<TMeta>>().MaxBy(membership => membership.Number)
+            )
+            ?.Current();
 
     public async Task<IReadOnlyList<RoomMember<TMeta>>> ListAsync(string room)
     {
         rooms.CheckName(room);
-        if (Read(room)?.Membership is not { } membership)
+        if (MembershipIn(room) is not { } membership)
         {
             return await client
                 .Presences.ReadAsync(rooms.TopicOf(room), CallOrigin.Application, visible =>
@@ -66,22 +81,53 @@ internal sealed class RoomClient<TMeta>(HubClient client, RoomDirectory<TMeta> r
         return MemberList<TMeta>.Without(members, client.Session.HiddenKeys.Current);
     }
 
-    private static State? StateOf(Slot? slot) =>
-        slot?.Grant?.List is RoomMembership<TMeta> membership ? new(membership, slot.DeferredUpdate?.Answer?.Meta) : null;
+    public async Task WatchRoomsAsync()
+    {
+        var callback = rooms.Kind.OnRoomsChanged
+            ?? throw new InvalidOperationException("WatchRoomsAsync needs a callback. Set OnRoomsChanged in AddPresenceRooms.");
 
-    private State? Read(string room) =>
-        client.Session.Driver.Read(core => StateOf(core.Slots.GetValueOrDefault(SlotId.OfTopic(rooms.TopicOf(room)))));
+        // The hub method decides who sees the list, so the authorizer is asked only for the hidden keys.
+        var source = new FeedSource(
+            (_, _) =>
+                Task.FromResult<ITopicFollower>(
+                    new DirectoryWatcher(rooms.Directory, client.Session, rooms.NewRunner(client, ""), callback)
+                )
+        )
+        {
+            Authorize = static (_, _) => Task.FromResult(AuthorizerAnswer.Empty),
+        };
+        client.Session.Limits.TakeCall();
+        var spec = new SubscriptionSpec(Topic: null) { List = source, ReportEnded = static _ => Task.CompletedTask };
+        var grant = (Grant)(await client.Session.CallAsync(DirectorySlot, new SubscribeCall(spec)).ConfigureAwait(false))!;
+        await ((DirectoryWatcher)grant.List!).FirstCall.WaitAsync(client.Aborted).ConfigureAwait(false);
+    }
+
+    public Task UnwatchRoomsAsync() => client.Session.CallAsync(DirectorySlot, new UnsubscribeCall());
+
+    private RoomMembership<TMeta>? MembershipIn(string room) =>
+        client.Presences.GrantOf(rooms.TopicOf(room))?.List as RoomMembership<TMeta>;
+
+    private string GuestKey() =>
+        client.Session.HasClientId
+            ? $"{MemberEntry.ClientKeyPrefix}{client.Session.Logins.ClaimFor(key: "").Attempt.Client:x16}"
+            : client.Caller.ConnectionId;
+
+    // Later than the listed metas of the user's connections, even if another server's clock is ahead.
+    private long NextMetaTime(string room, string key)
+    {
+        var next = rooms.Tracker.SystemClock.GetUtcNow().UtcTicks;
+        foreach (var presence in rooms.Tracker.List(rooms.TopicOf(room)).GetByKey(key))
+            next = Math.Max(next, presence.Place.MetaSetAt + 1);
+        return next;
+    }
 
     // The size is checked before the authorizer is asked, so that a client cannot overload the application.
     private Meta Serialize(TMeta value)
     {
-        var meta = rooms.Tracker.CreateMeta(value);
+        var meta = rooms.Serializer.Serialize(value);
         rooms.Tracker.Settings.CheckMeta(meta);
         return meta;
     }
 
     private Task<object?> CallAsync(string room, SessionCall call) => client.Presences.CallAsync(rooms.TopicOf(room), call);
-
-    /// <param name="Pending">An update that the authorizer has allowed, and that waits for the end of the update interval.</param>
-    private sealed record State(RoomMembership<TMeta> Membership, Meta? Pending);
 }

@@ -3,7 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace PresenceTracker.SignalR.Hubs.Rooms;
 
 /// <summary>Records one call of <c>AddPresenceRooms</c> among the services.</summary>
-internal sealed class RoomHub(Type hub, Type meta) : IMetaRule
+internal sealed class RoomHub(Type hub, Type meta, Type options)
 {
     private string? _prefix;
 
@@ -11,17 +11,13 @@ internal sealed class RoomHub(Type hub, Type meta) : IMetaRule
 
     public Type Meta => meta;
 
+    /// <summary>The type of the options, which names the type of the state too.</summary>
+    public Type Options => options;
+
     public static IEnumerable<RoomHub> AllIn(IServiceCollection services) =>
         services.Select(service => service.ImplementationInstance).OfType<RoomHub>();
 
     public static bool HasRooms(IServiceProvider services, Type hub) => services.GetServices<RoomHub>().Any(rooms => rooms.Hub == hub);
-
-    // The prefix is claimed when the options are validated, before the server accepts requests.
-    public void Check(string topic, Meta meta)
-    {
-        if (_prefix is { } prefix && topic.StartsWith(prefix, StringComparison.Ordinal))
-            MemberOrder.CheckAbsentFrom(meta);
-    }
 
     /// <returns>False if a topic could be a room of this call and of one that has claimed its prefix earlier.</returns>
     public bool TryClaim(string prefix, IEnumerable<RoomHub> all)

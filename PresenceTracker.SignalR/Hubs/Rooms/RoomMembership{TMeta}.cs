@@ -1,3 +1,4 @@
+using PresenceTracker.Owners;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs.Clients;
 
@@ -7,13 +8,18 @@ namespace PresenceTracker.SignalR.Hubs.Rooms;
 /// What one connection has in one room besides its presence: the SignalR group and the callbacks. The session treats it as a feed, and so
 /// ends it for a leave, a ban or lost access, and waits for that before the connection's next call about the room. Thread-safe.
 /// </summary>
-internal sealed class RoomMembership<TMeta>(RoomDirectory<TMeta> rooms, MemberList<TMeta> room, HubClient client, string key)
+internal sealed class RoomMembership<TMeta>(RoomRegistry<TMeta> rooms, MemberList<TMeta> room, HubClient client, string key)
     : ITopicFollower
 {
-    private volatile Meta? _written;
-    private bool _isEnded;
+    private readonly Owner.ConnectionOwner _owner = client.Session.Driver.Core.Owner!;
+    private volatile AuthorizerAnswer? _written;
+    private volatile bool _hasDeferred;
+    private TaskCompletionSource<Task>? _ending;
+    private int _returns;
 
     public MemberList<TMeta> Room => room;
+
+    public string Key => key;
 
     /// <summary>Higher for a later entry.</summary>
     public long Number { get; init; }
@@ -23,76 +29,128 @@ internal sealed class RoomMembership<TMeta>(RoomDirectory<TMeta> rooms, MemberLi
 
     public Task JoinedGroup { get; private set; } = Task.CompletedTask;
 
-    private string ConnectionId => client.Connection.ConnectionId;
+    /// <summary>How often the connection has resumed after its presence had timed out, which others saw as a leave and a join.</summary>
+    public int Returns => Volatile.Read(ref _returns);
 
-    private string MemberId => room.IsPerConnection ? ConnectionId : key;
+    /// <summary>An update that the authorizer has allowed, and that waits for the end of the update interval.</summary>
+    public DeferredUpdate? Deferred =>
+        _hasDeferred ? client.Session.Driver.Read(core => core.Slots.GetValueOrDefault(SlotId.OfTopic(room.Topic))?.DeferredUpdate) : null;
 
-    /// <returns>The meta to write, with the member's place in the room.</returns>
-    public Meta OnWriting(AuthorizerAnswer answer)
+    public string MemberId => MemberEntry.IsSplit(key, room.IsPerConnection) ? _owner.ConnectionId : key;
+
+    private Tracker Tracker => rooms.Tracker;
+
+    public void OnUpdating() => _hasDeferred = true;
+
+    /// <summary>Returns the connection's member, or else that of the client's earlier connection, which this one supersedes.</summary>
+    public MemberEntry? FindSeat(TopicView topic)
+    {
+        if (room.Find(topic, key, _owner.Id) is { } own)
+            return own;
+        if (!client.Session.HasClientId)
+            return null;
+
+        var attempt = client.Session.Logins.ClaimFor(key).Attempt;
+        var earlier = topic.GetByKey(key).FirstOrDefault(presence => presence.Attempt.CompetesWith(attempt));
+        return earlier is null ? null : MemberEntry.Of(earlier, room.IsPerConnection);
+    }
+
+    /// <returns>The place to write with the meta.</returns>
+    public RoomPlace OnWriting(AuthorizerAnswer answer, long metaSetAt)
     {
         // The group comes first, so that a client that sees the new member reaches it. The presence does not wait for the backplane, which
         // can take a second after a server has failed.
-        if (Interlocked.Exchange(ref _written, answer.Meta) is null)
+        var before = Interlocked.Exchange(ref _written, answer);
+        if (before is null)
             JoinedGroup = JoinGroupAsync();
 
         // An invisible member gets its place when it appears. An earlier one would reveal that it was there before.
         if (answer.IsInvisible)
-            return answer.Meta;
+            return default;
 
-        var topic = rooms.Tracker.List(room.Topic);
-        var order = room.Find(topic, key, MemberId) is { } listed
-            ? listed.OrderAfterWriteBy(ConnectionId)
-            : new MemberOrder(room.NextJoinTime(topic, rooms.Tracker.SystemClock.GetUtcNow()), Revision: 0);
-        return order.AddTo(answer.Meta);
+        var topic = Tracker.List(room.Topic);
+        if (FindSeat(topic) is not { } seat || (before is { IsInvisible: true } && !seat.HasEntered))
+        {
+            if (before is { IsInvisible: false })
+                Interlocked.Increment(ref _returns);
+            return new(room.NextJoinTime(topic, Tracker.SystemClock.GetUtcNow()), metaSetAt);
+        }
+
+        // An equal meta changes nothing, unless another connection of the member may have set another one meanwhile.
+        var isRepeated = seat is { HasOnePresence: true, HasEntered: true } && seat.Meta.StructurallyEquals(answer.Meta);
+        return isRepeated ? seat.Place : seat.Place with { MetaSetAt = metaSetAt };
     }
 
-    /// <param name="pending">An update that is not published yet.</param>
-    public RoomMember<TMeta> Current(Meta? pending) => pending is null ? MemberIn(rooms.Tracker.List(room.Topic)) : MemberWith(pending);
+    /// <summary>Returns the member with the meta that was set last, even if this connection has yet to publish it.</summary>
+    public RoomMember<TMeta> Current()
+    {
+        // An update that is published between the two reads is then in the topic.
+        var deferred = Deferred;
+        var topic = Tracker.List(room.Topic);
+        return IsLatest(deferred, topic) ? MemberWith(deferred!.Answer!.Meta) : MemberIn(topic);
+    }
+
+    public bool IsLatest(DeferredUpdate? update, TopicView topic) =>
+        update?.Answer is not null && update.MetaSetAt > (room.Find(topic, key, _owner.Id)?.Place.MetaSetAt ?? 0);
 
     public RoomMember<TMeta> MemberIn(TopicView topic) =>
-        (room.Find(topic, key, MemberId) is { } listed ? room.Read(listed) : null) ?? MemberWith(_written!);
+        (room.Find(topic, key, _owner.Id) is { } listed ? room.Read(listed) : null) ?? MemberWith(_written!.Meta);
 
-    public bool IsRemovedBy(FeedChanges changes)
-    {
-        var owner = client.Session.Driver.Core.Owner!.Id;
-        return changes.After.GetByKey(key).OwnedBy(owner).Count == 0 && HasRemoval(changes, owner);
+    public RoomMember<TMeta> MemberWith(Meta meta) => new(room.Name, MemberId, key, Tracker.WithJsonOptions(meta).As<TMeta>()!);
 
-        // A separate method, so that the usual case allocates no closure.
-        static bool HasRemoval(FeedChanges changes, string owner) =>
-            changes.Events.Any(change => change.LeaveReason == LeaveReason.Removed && change.Presence.IsOwnedBy(owner));
-    }
+    /// <summary>
+    /// Whether the connection's presence has ended or timed out. A ban or a removal reaches the list a moment before it reaches the
+    /// session.
+    /// </summary>
+    public bool IsMissingFrom(TopicView topic, HiddenKeys hidden) =>
+        topic.GetByKey(key).OwnedBy(_owner.Id).Count == 0
+        && _written is { IsInvisible: false }
+        && !hidden.Contains(key)
+        && Tracker.ListInvisible(room.Topic).GetByKey(key).OwnedBy(_owner.Id).Count == 0;
 
     public void Start() => Callbacks?.Start();
 
     public Task EndAsync()
     {
-        if (Interlocked.Exchange(ref _isEnded, true))
-            return Task.CompletedTask;
+        var ending = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (Interlocked.CompareExchange(ref _ending, ending, null) is null)
+            ending.SetResult(EndOnceAsync());
+        return _ending.Task.Unwrap();
+    }
 
-        rooms.Release(room);
+    private async Task EndOnceAsync()
+    {
+        rooms.Release(this);
 
         // A connection that enters again stays in the group. SignalR itself removes one that has ended.
         var staysInGroup = client.Aborted.IsCancellationRequested || client.Presences.GrantOf(room.Topic)?.Spec.Room is not null;
-        return Task.WhenAll(
-            Callbacks?.EndAsync() ?? Task.CompletedTask,
-            _written is null || staysInGroup ? Task.CompletedTask : LeaveGroupAsync()
-        );
+
+        // The leave grace was only for resuming. A stopping node's members stay until they have moved.
+        var endsGrace =
+            client.Session.Driver.Core.IsDisconnected
+            && MemberId == _owner.ConnectionId
+            && HubSocket.HasStatefulReconnect(client.Connection)
+            && !Tracker.Stopping.IsCancellationRequested;
+        await Task.WhenAll(
+                Callbacks?.EndAsync() ?? Task.CompletedTask,
+                _written is null || staysInGroup ? Task.CompletedTask : LeaveGroupAsync(),
+                endsGrace ? Tracker.UntrackAsync(room.Topic, key, _owner) : Task.CompletedTask
+            )
+            .ConfigureAwait(false);
     }
 
-    private RoomMember<TMeta> MemberWith(Meta meta) => new(room.Name, MemberId, key, rooms.Tracker.WithJsonOptions(meta).As<TMeta>()!);
-
     // Async, so that a backplane that throws at once fails the task and not the write.
-    private async Task JoinGroupAsync() => await rooms.Groups.AddToGroupAsync(ConnectionId, room.Name).ConfigureAwait(false);
+    private async Task JoinGroupAsync() => await rooms.Groups.AddToGroupAsync(_owner.ConnectionId, room.Name).ConfigureAwait(false);
 
     private async Task LeaveGroupAsync()
     {
         // A ban must not wait for a slow join. That join could take effect after this removal, so it is followed by another.
         var isJoining = !JoinedGroup.IsCompleted;
-        await rooms.Groups.RemoveFromGroupAsync(ConnectionId, room.Name).ConfigureAwait(false);
+        await rooms.Groups.RemoveFromGroupAsync(_owner.ConnectionId, room.Name).ConfigureAwait(false);
         if (!isJoining)
             return;
 
         await JoinedGroup.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await rooms.Groups.RemoveFromGroupAsync(ConnectionId, room.Name).ConfigureAwait(false);
+        await rooms.Groups.RemoveFromGroupAsync(_owner.ConnectionId, room.Name).ConfigureAwait(false);
     }
 }

@@ -61,7 +61,7 @@ internal sealed class CallbackSource(HubConnectionContext connection, Outbox out
         }
     }
 
-    public void End() => _ = outbox.EndAsync(this);
+    public Task EndAsync() => outbox.EndAsync(this);
 
     public override CopyLimiter.Reservation ReserveWriteBuffer(SharedPayload payload) =>
         outbox.Budget.Copies.Reserve(outbox, topic, payload.Bytes);
@@ -80,7 +80,7 @@ internal sealed class CallbackSource(HubConnectionContext connection, Outbox out
             return;
         }
 
-        foreach (var message in batch.Messages)
+        foreach (var message in batch.Messages.TakeWhile(_ => !IsEnded))
             await connection.WriteAsync(Serialized(message)).ConfigureAwait(false);
     }
 

@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using PresenceTracker.Diagnostics;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs.Clients;
 using PresenceTracker.Subscriptions;
@@ -10,21 +9,20 @@ namespace PresenceTracker.SignalR.Hubs.UserTracking;
 /// Runs the application's callbacks for one connection and topic. Every node sees every change and serves only its own clients, so each
 /// client gets each event once. The callbacks run in a loop of their own, so a slow one delays no other client.
 /// </summary>
-/// <remarks>The feed supplies the topic, then batches of changes. <c>_source</c> buffers and writes what callbacks send.</remarks>
+/// <param name="keepsOnlyLatest">Whether a batch replaces the one that waits. The subclass must then find what it has missed.</param>
 /// <typeparam name="TBatch">What waits for the callbacks. If too many do, the callbacks receive only the net change.</typeparam>
-internal abstract class CallbackSubscriber<TBatch>(TopicFeed feed, HubClient client, IServiceProvider services, UserTrackingLog log)
+internal abstract class CallbackSubscriber<TBatch>(TopicFeed feed, HubClient client, CallbackRunner runner, bool keepsOnlyLatest = false)
     : DiffSubscriber(feed, client.Session.HiddenKeys)
     where TBatch : class
 {
     private const int UnsharedBatchKeysMax = 64;
 
-    private static readonly TimeSpan CallbackTimeout = TimeSpan.FromSeconds(30);
-
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Channel<(TBatch? Batch, int Keys)> _batches = Channel.CreateBounded<(TBatch?, int)>(
-        client.Session.Tracker.Settings.SubscriberQueue
+        keepsOnlyLatest
+            ? new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest }
+            : new BoundedChannelOptions(client.Session.Tracker.Settings.SubscriberQueue)
     );
-    private readonly CallbackSource _source = new(client.Connection, client.Session.Outbox, feed.Topic);
     private TopicView? _snapshot;
     private int _queuedKeys;
 
@@ -33,9 +31,9 @@ internal abstract class CallbackSubscriber<TBatch>(TopicFeed feed, HubClient cli
 
     public override int Queued => _batches.Reader.Count;
 
-    protected virtual QueueLimit Limit => new(client.Session.Tracker.Settings.SubscriberQueue);
+    public CallbackRunner Runner => runner;
 
-    private HubRecipient Recipient => field ??= new(client, _source, services);
+    private QueueLimit Limit => new(client.Session.Tracker.Settings.SubscriberQueue);
 
     public override void OnFeedFailed() => client.Abort();
 
@@ -44,22 +42,19 @@ internal abstract class CallbackSubscriber<TBatch>(TopicFeed feed, HubClient cli
     {
         if (Interlocked.Exchange(ref _snapshot, null) is { } topic)
             await ReportListAsync(topic).ConfigureAwait(false);
-        await _source.FlushAsync().ConfigureAwait(false);
+        await runner.FlushAsync().ConfigureAwait(false);
     }
 
     /// <summary>Runs the callbacks until the subscriber ends. Call it after <see cref="Started"/>.</summary>
     public async Task RunCallbacksAsync()
     {
         await SendListAsync().ConfigureAwait(false);
-        while (!_source.IsEnded && await _batches.Reader.WaitToReadAsync().ConfigureAwait(false))
+        while (!runner.IsEnded && await _batches.Reader.WaitToReadAsync().ConfigureAwait(false))
         {
             while (TryTakeBatch(out var batch))
-            {
-                if (batch is not null)
-                    await ReportAsync(batch).ConfigureAwait(false);
-            }
+                await (batch is null ? OnWokenAsync() : ReportAsync(batch)).ConfigureAwait(false);
 
-            await _source.FlushAsync().ConfigureAwait(false);
+            await runner.FlushAsync().ConfigureAwait(false);
         }
     }
 
@@ -76,6 +71,18 @@ internal abstract class CallbackSubscriber<TBatch>(TopicFeed feed, HubClient cli
 
     protected abstract Task ReportAsync(TBatch batch);
 
+    /// <summary>Runs in place of <see cref="ReportAsync"/> after <see cref="Wake"/>, unless a batch arrives first.</summary>
+    protected virtual Task OnWokenAsync() => Task.CompletedTask;
+
+    protected void Wake()
+    {
+        lock (Gate)
+        {
+            if (_batches.Reader.Count == 0)
+                _batches.Writer.TryWrite((null, 0));
+        }
+    }
+
     protected sealed override TopicView SendSnapshot(FeedSnapshot snapshot, HiddenKeys hidden)
     {
         _snapshot = snapshot.View;
@@ -90,6 +97,9 @@ internal abstract class CallbackSubscriber<TBatch>(TopicFeed feed, HubClient cli
         var keys = CountKeys(changes);
         if (changes.IsUnshared && keys > UnsharedBatchKeysMax)
             return false;
+
+        if (keys > 0 && keepsOnlyLatest)
+            return _batches.Writer.TryWrite((BatchOf(changes), 0));
 
         if (keys == 0 || (!Limit.IsReached(Queued, _queuedKeys) && _batches.Writer.TryWrite((BatchOf(changes), keys))))
         {
@@ -107,7 +117,7 @@ internal abstract class CallbackSubscriber<TBatch>(TopicFeed feed, HubClient cli
     // Waits neither for the application's callback nor for a slow client, whose connection has other uses.
     protected sealed override Task StopSendingAsync()
     {
-        _source.End();
+        _ = runner.EndAsync();
         _batches.Writer.TryComplete();
         _started.TrySetResult();
         return Task.CompletedTask;
@@ -121,20 +131,6 @@ internal abstract class CallbackSubscriber<TBatch>(TopicFeed feed, HubClient cli
             await session.Budget.Copies.WaitForRoomAsync(session.Outbox, Feed.Topic, listBytes, client.Aborted).ConfigureAwait(false);
     }
 
-    protected async Task CallAsync<T>(Func<HubRecipient, T, Task>? callback, T argument)
-    {
-        if (callback is null || _source.IsEnded)
-            return;
-
-        _source.BeginBuffering();
-        var call = InvokeAsync(callback, argument);
-        if (!call.IsCompleted)
-            await WaitForCallbackAsync(call).ConfigureAwait(false);
-
-        // Backpressure, also for a callback that does not await what it sends.
-        await _source.LastWrite.ConfigureAwait(false);
-    }
-
     private bool TryTakeBatch(out TBatch? batch)
     {
         lock (Gate)
@@ -142,7 +138,7 @@ internal abstract class CallbackSubscriber<TBatch>(TopicFeed feed, HubClient cli
             var hasTaken = _batches.Reader.TryRead(out var next);
             batch = next.Batch;
             _queuedKeys -= next.Keys;
-            if (hasTaken)
+            if (hasTaken && !(keepsOnlyLatest && IsBehind))
                 return true;
             if (!IsBehind)
                 return false;
@@ -150,42 +146,5 @@ internal abstract class CallbackSubscriber<TBatch>(TopicFeed feed, HubClient cli
 
         batch = BatchOf(CatchUp());
         return true;
-    }
-
-    private async Task WaitForCallbackAsync(Task call)
-    {
-        // Send the buffered messages of earlier callbacks, which must not wait for this one.
-        var write = _source.FlushAsync();
-        while (true)
-        {
-            await write.ConfigureAwait(false);
-            await call.WaitAsync(CallbackTimeout, client.Session.Registry.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (call.IsCompleted || _source.IsEnded)
-                return;
-
-            // Restart the timeout if the callback has sent something meanwhile, because it may only have been waiting for a slow client.
-            if (write == _source.LastWrite)
-                break;
-
-            write = _source.LastWrite;
-        }
-
-        // Later events must not overtake this one. The client gets a current list when it reconnects.
-        log.CallbackTimedOut(CallbackTimeout);
-        _source.End();
-        client.Abort();
-    }
-
-    private async Task InvokeAsync<T>(Func<HubRecipient, T, Task> callback, T argument)
-    {
-        using var trace = CallbackTraces.Start("presence.user_event");
-        try
-        {
-            await Recipient.RunInScopeAsync(callback, argument).ConfigureAwait(false);
-        }
-        catch (Exception failure)
-        {
-            log.CallbackFailed(failure);
-        }
     }
 }

@@ -10,7 +10,7 @@ internal sealed class UserEventSubscriber(
     IServiceProvider services,
     UserTrackingOptions options,
     UserTrackingLog log
-) : CallbackSubscriber<KeyTransition[]>(feed, client, services, log)
+) : CallbackSubscriber<KeyTransition[]>(feed, client, new CallbackRunner(client, feed.Topic, services, log))
 {
     protected override int CountKeys(FeedChanges changes) => changes.Keys.Length;
 
@@ -25,12 +25,12 @@ internal sealed class UserEventSubscriber(
 
         var users = Hidden.Filter(topic);
         await WaitForMemoryAsync(users.Keys.Sum(userId => (long)userId.Length)).ConfigureAwait(false);
-        await CallAsync(callback, users.Keys.ToArray()).ConfigureAwait(false);
+        await Runner.CallAsync(callback, users.Keys.ToArray()).ConfigureAwait(false);
     }
 
     protected override async Task ReportAsync(KeyTransition[] batch)
     {
         foreach (var (userId, hasJoined) in batch)
-            await CallAsync(hasJoined ? options.OnUserOnline : options.OnUserOffline, userId).ConfigureAwait(false);
+            await Runner.CallAsync(hasJoined ? options.OnUserOnline : options.OnUserOffline, userId).ConfigureAwait(false);
     }
 }

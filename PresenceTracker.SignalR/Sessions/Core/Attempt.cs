@@ -96,4 +96,8 @@ internal enum PresenceWrite
 /// <param name="List">The feed of presences, which is open but sends nothing yet; null if none was requested.</param>
 /// <param name="Admission">Reserves the presence's place within the limits until it is tracked.</param>
 /// <param name="Result">The data for a call that reads once, without subscribing.</param>
-internal sealed record Preparation(ITopicFollower? List, ITopicFollower? Messages, IDisposable? Admission, object? Result = null);
+internal sealed record Preparation(ITopicFollower? List, ITopicFollower? Messages, IDisposable? Admission, object? Result = null)
+{
+    /// <summary>Keeps a room's other newcomers waiting, in the whole cluster, until the presence is tracked.</summary>
+    public IDisposable? Seat { get; init; }
+}

@@ -107,7 +107,7 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
         {
             Updates!.WasRejected = false;
             if (Updates.MustDefer(core.Now) || (Updates.IsShed && change.Next!.Room is not null))
-                return Defer(new(change.Next!.Meta, attempt.Answer, attempt.Epoch));
+                return Defer(new(change.Next!.Meta, attempt.Answer, attempt.Epoch) { MetaSetAt = change.Next.MetaSetAt });
         }
 
         // Look for a ban once more: the node knows of one shortly before it notifies the session, which ends the epoch.

@@ -64,7 +64,15 @@ internal sealed record DeferredUpdateCall(object? Origin) : SessionCall
 {
     public override Change Plan(Slot slot) =>
         slot.DeferredUpdate is var (meta, _, epoch)
-            ? new(slot.Grant!.Spec with { Meta = meta }, epoch == slot.Core.Epoch ? Checks.None : Checks.Meta, PresenceWrite.Update)
+            ? new(
+                slot.Grant!.Spec with
+                {
+                    Meta = meta,
+                    MetaSetAt = slot.DeferredUpdate.MetaSetAt,
+                },
+                epoch == slot.Core.Epoch ? Checks.None : Checks.Meta,
+                PresenceWrite.Update
+            )
             : new(slot.Grant?.Spec);
 }
 
@@ -76,13 +84,14 @@ internal sealed record ResumeCall : SessionCall
 }
 
 /// <summary>Records that other code has untracked the presence. The event may concern an earlier join, so the tracker is read.</summary>
-internal sealed record NoteUntrackedCall : SessionCall
+/// <param name="IsRemoval">Whether a moderator has ended it. A revocation with the reason then follows.</param>
+internal sealed record NoteUntrackedCall(bool IsRemoval = false) : SessionCall
 {
     public override Change Plan(Slot slot) =>
         slot.Grant?.Spec switch
         {
             // A room's callbacks and group are only for its members.
-            { Room: not null } spec => new(slot.Core.Rules.IsListed(spec) ? spec : null),
+            { Room: not null } spec => new(IsRemoval || slot.Core.Rules.IsListed(spec) ? spec : null),
             { Owner: not null } spec => new(spec with { IsUntracked = !slot.Core.Rules.IsListed(spec) }),
             var other => new(other),
         };

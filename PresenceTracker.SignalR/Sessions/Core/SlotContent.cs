@@ -18,6 +18,9 @@ internal sealed class SlotContent(Slot slot, SessionCore core)
 
     public Grant? Grant { get; private set; }
 
+    /// <summary>The feed of the room that has ended last, until its cleanups are done.</summary>
+    public ITopicFollower? EndingRoom { get; private set; }
+
     public bool IsCleaningUp => _cleanups > 0 || _notice is not null;
 
     public bool HasUnstartedFeed => _unstarted.Length > 0;
@@ -30,6 +33,8 @@ internal sealed class SlotContent(Slot slot, SessionCore core)
     {
         var before = Grant;
         (Grant, _unconfirmed) = (next, call ?? _unconfirmed);
+        if (before is { Spec.Room: not null, List: { } room } && next is null)
+            EndingRoom = room;
         ReplaceFeed(before?.List, next?.List);
         ReplaceFeed(before?.Messages, next?.Messages);
 
@@ -78,6 +83,8 @@ internal sealed class SlotContent(Slot slot, SessionCore core)
     {
         if (preparation?.Admission is { } admission)
             core.Emit(new SessionEffect.ReleaseAdmission(admission));
+        if (preparation?.Seat is { } seat)
+            core.Emit(new SessionEffect.ReleaseAdmission(seat));
     }
 
     public void CleanUp(SessionEffect.Cleanup effect)
@@ -88,7 +95,8 @@ internal sealed class SlotContent(Slot slot, SessionCore core)
 
     public void OnCleanedUp(Exception? error)
     {
-        _cleanups--;
+        if (--_cleanups == 0)
+            EndingRoom = null;
         if (error is not null)
             Reply(error);
     }

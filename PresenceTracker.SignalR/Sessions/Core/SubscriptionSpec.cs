@@ -48,6 +48,20 @@ internal sealed record SubscriptionSpec(string? Topic)
     /// <summary>Set if the application's hub has entered a room for the client, which knows nothing of this subscription.</summary>
     public IRoomRules? Room { get; init; }
 
+    /// <summary>In a room, when the hub was called with <see cref="Meta"/>. See <see cref="RoomPlace.MetaSetAt"/>.</summary>
+    public long MetaSetAt { get; init; }
+
+    /// <summary>Whether the connection only watches the room. Its presence is then invisible, whatever the authorizer says.</summary>
+    public bool IsUnlisted { get; init; }
+
+    /// <summary>
+    /// The key that the authorizer sees. Access rules expect a room's guest under its connection ID, even if its key is not.
+    /// </summary>
+    public string? AccessKey => IsGuest ? Owner?.ConnectionId : Key;
+
+    /// <summary>Whether an anonymous connection has entered a room.</summary>
+    public bool IsGuest { get; init; }
+
     public bool Reads => List is not null || Messages is not null;
 
     /// <summary>What the authorizer must allow for the subscription to continue. Asked again whenever access may have changed.</summary>

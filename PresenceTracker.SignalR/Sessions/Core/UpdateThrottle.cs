@@ -77,4 +77,8 @@ internal sealed class UpdateThrottle(TimeSpan interval)
 
 /// <param name="Answer">Null if the authorizer has not seen the meta.</param>
 /// <param name="Epoch">The session's epoch at the time of the answer. If access has changed since, the meta is checked again.</param>
-internal sealed record DeferredUpdate(Meta Meta, AuthorizerAnswer? Answer = null, int? Epoch = null);
+internal sealed record DeferredUpdate(Meta Meta, AuthorizerAnswer? Answer = null, int? Epoch = null)
+{
+    /// <inheritdoc cref="SubscriptionSpec.MetaSetAt"/>
+    public long MetaSetAt { get; init; }
+}

@@ -102,7 +102,10 @@ public sealed class ListenAddressTests(StallFreeClock clock) : IClassFixture<Sta
 
     private static Config TransportConfigFor(string bind, string advertised, string machine, bool hasPublicPort = false)
     {
-        var config = PresenceConfig.ForNewSystem(new RemotingAddress(bind, 4053) { PublicHost = advertised }, "presence.allow-nodes-without-token = on");
+        var config = PresenceConfig.ForNewSystem(
+            new RemotingAddress(bind, 4053) { PublicHost = advertised },
+            "presence.allow-nodes-without-token = on"
+        );
         return new ListenAddress(Resolve, () => Parse(machine)).Fit(config, hasPublicPort);
 
         static IPAddress[] Resolve(string name) =>

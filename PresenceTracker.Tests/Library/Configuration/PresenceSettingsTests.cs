@@ -114,6 +114,7 @@ public sealed class PresenceSettingsTests
             { nameof(PresenceSettings.PresencesMax), "0", "limits.presences = 9", "9" },
             { nameof(PresenceSettings.LastSeenRetention), "", "last-seen-retention = 30 d", "30.00:00:00" },
             { nameof(PresenceSettings.BansBytesMax), "33554432", "limits.bans-size = 16 KiB", "16384" },
+            { nameof(PresenceSettings.RoomsBytesMax), "67108864", "limits.rooms-size = 16 KiB", "16384" },
             { nameof(PresenceSettings.MessageBytesMax), "1048576", "messages.size = 2 KB", "2000" },
             { nameof(PresenceSettings.MessageSubscriberQueueBytesMax), "4194304", "messages.subscriber-queue = 3 KiB", "3072" },
             { nameof(PresenceSettings.MessageSendQueueBytesMax), "67108864", "messages.send-queue = 8 MiB", "8388608" },

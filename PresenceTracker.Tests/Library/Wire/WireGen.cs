@@ -4,6 +4,7 @@ using PresenceTracker.Protocol.Bans;
 using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.LastSeen;
 using PresenceTracker.Protocol.Removals;
+using PresenceTracker.Protocol.Rooms;
 using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Tests.Library.Wire;
@@ -289,6 +290,30 @@ internal static class WireGen
         (key, rank, at) => KeyValuePair.Create(key, new LastSeenValue(rank, at))
     );
 
+    private static readonly Gen<KeyValuePair<string, RoomValue>> RoomRow =
+        from room in Name(WireLimits.TopicBytesMax)
+        from closedAt in Gen.Long[0, UtcTicks.Max - 100]
+        from timeout in Gen.Long[RoomValue.IdleTimeoutMin.Ticks, RoomValue.IdleTimeoutMax.Ticks]
+        from values in Gen.Int[0, 4].Select(index => new[] { "", "1", "null", "\"é\"", """{"a":[1]}""" }[index]).Array[0, 8]
+        let fields = values.Select((json, index) => new RoomField($"f{index}", closedAt + 1 + index, [.. Encoding.UTF8.GetBytes(json)]))
+        select KeyValuePair.Create(room, new RoomValue(closedAt, closedAt + 100, new TimeSpan(timeout), [.. fields]));
+
+    private static readonly Gen<ClaimEnvelope> Claims =
+        from sender in Node
+        from room in Text(WireLimits.TopicBytesMax)
+        from stamp in Gen.ULong[0, ClaimMessage.StampMax]
+        from digest in Gen.ULong
+        from kind in Gen.Int[0, 2]
+        select new ClaimEnvelope(
+            sender,
+            kind switch
+            {
+                0 => new ClaimMessage.Claim(room, stamp),
+                1 => new ClaimMessage.ClaimDeferred(room, stamp),
+                _ => new ClaimMessage.ClaimGranted(room, stamp, digest),
+            }
+        );
+
     private static readonly Gen<TableEnvelope> Tables = Gen.Select(
         Node,
         Gen.OneOf(
@@ -296,6 +321,8 @@ internal static class WireGen
                 .Select((to, number, rows, isLast) => (TableMessage)new TableMessage.BanPage(new(to, number, [.. rows], isLast))),
             Gen.Select(Gen.ULong, Number, LastSeenRow.Array[0, 12], Gen.Bool)
                 .Select((to, number, rows, isLast) => (TableMessage)new TableMessage.LastSeenPage(new(to, number, [.. rows], isLast))),
+            Gen.Select(Gen.ULong, Number, RoomRow.Array[0, 12], Gen.Bool)
+                .Select((to, number, rows, isLast) => (TableMessage)new TableMessage.RoomPage(new(to, number, [.. rows], isLast))),
             Number.Select(number => (TableMessage)new TableMessage.PageAck(number))
         ),
         (from, message) => new TableEnvelope(from, message)
@@ -419,6 +446,7 @@ internal static class WireGen
         Membership.Select(envelope => (object)envelope),
         Leases.Select(envelope => (object)envelope),
         Tables.Select(envelope => (object)envelope),
+        Claims.Select(envelope => (object)envelope),
         Deliveries.Select(envelope => (object)envelope),
         Client.Select(envelope => (object)envelope),
         Published.Select(news => (object)news)

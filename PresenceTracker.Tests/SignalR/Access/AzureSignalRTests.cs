@@ -124,6 +124,17 @@ public sealed class AzureSignalRTests : WebServerTest
         Assert.Contains("AddPresence()", error.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_start_fails_if_the_service_would_migrate_clients_without_their_presences()
+    {
+        var app = Build(shutdown: Microsoft.Azure.SignalR.GracefulShutdownMode.MigrateClients);
+        app.MapPresenceHub().RequirePresenceApiKey();
+
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => app.StartAsync().InTime());
+
+        Assert.Contains("GracefulShutdown.Mode = GracefulShutdownMode.Off", error.Message, StringComparison.Ordinal);
+    }
+
     private static async Task AssertUnauthorizedAsync(Uri hub)
     {
         var error = await Assert.ThrowsAsync<HttpRequestException>(() => SignalRClient.ConnectAsync(hub));
@@ -149,7 +160,11 @@ public sealed class AzureSignalRTests : WebServerTest
         return hub;
     }
 
-    private WebApplication Build(string? topic = null, bool withPresence = true)
+    private WebApplication Build(
+        string? topic = null,
+        bool withPresence = true,
+        Microsoft.Azure.SignalR.GracefulShutdownMode shutdown = default
+    )
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
@@ -164,7 +179,13 @@ public sealed class AzureSignalRTests : WebServerTest
             builder.Services.Configure<PresenceHubOptions>(options => options.AllowTopics(topic));
         builder
             .Services.AddSignalR()
-            .AddAzureSignalR(azure => (azure.ConnectionString, azure.InitialHubServerConnectionCount) = (_service.ConnectionString, 1));
+            .AddAzureSignalR(azure =>
+                (azure.ConnectionString, azure.InitialHubServerConnectionCount, azure.GracefulShutdown.Mode) = (
+                    _service.ConnectionString,
+                    1,
+                    shutdown
+                )
+            );
         var app = DisposeAfterTest(builder.Build());
         app.Urls.Add("http://127.0.0.1:0");
         return app;

@@ -7,9 +7,10 @@ internal sealed class GuestClient : IAsyncDisposable
 {
     private readonly Channel<string> _events = Channel.CreateUnbounded<string>();
 
-    public GuestClient(Uri server, string? user, Action<IHubConnectionBuilder>? configure = null)
+    public GuestClient(Uri server, string? user, Action<IHubConnectionBuilder>? configure = null, string? clientId = null)
     {
         var url = new Uri(server, user is null ? GuestsHub.Path : $"{GuestsHub.Path}?user={user}");
+        url = clientId is null ? url : new Uri(url, $"?presence_client={clientId}");
         var builder = InMemoryServers.ConnectionBuilder().WithUrl(url);
         configure?.Invoke(builder);
         Connection = builder.Build();

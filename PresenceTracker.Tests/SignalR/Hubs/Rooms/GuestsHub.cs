@@ -69,6 +69,14 @@ internal sealed class GuestsHub(HubRooms<Guest> rooms) : Hub
 
     public Task Leave(string room) => rooms.LeaveAsync(Context, room);
 
+    public async Task RenameAndLeave(string room, string name)
+    {
+        await Rename(room, name);
+        await Task.Yield();
+        await Leave(room);
+        await Clients.Caller.SendAsync("said", "left");
+    }
+
     public RoomMember<Guest>? Find(string? room) => room is null ? rooms.Find(Context) : rooms.Find(Context, room);
 
     public async Task<string> List(string room) => RoomReport.NamesOf(await rooms.ListAsync(Context, room));

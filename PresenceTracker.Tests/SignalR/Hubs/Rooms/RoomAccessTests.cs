@@ -52,43 +52,27 @@ public sealed class RoomAccessTests : GuestsTest
     {
         var app = await StartAsync();
         var (ann, bob) = (await EnterAsync(app, "Ann", "Ann"), await EnterAsync(app, "Bob", "Ann,Bob"));
+        await ann.ReceivesAsync("lobby +Bob = Ann,Bob");
 
         await app.Tracker.UntrackAsync(LobbyTopic, "bob", Owner.Of(app.Tracker.GetByKey(LobbyTopic, "bob").Single()));
-        await ann.ReceivesAsync("lobby +Bob = Ann,Bob", "lobby -Bob = Ann");
-        using var timeout = new CancellationTokenSource(Expect.WaitTimeout);
-        while (await bob.FindAsync() is not null)
-            Assert.False(timeout.IsCancellationRequested, "Bob is still a member.");
+        await ann.ReceivesAsync("lobby -Bob = Ann");
+        Assert.Null(await bob.FindAsync());
         Assert.Contains("not in the room", await bob.FailsAsync("Rename", Lobby, "Back"), StringComparison.Ordinal);
         await ann.CallAsync("Rename", Lobby, "Annie");
         await ann.ReceivesAsync("lobby ~Annie = Annie");
         await ann.CallAsync("Say", Lobby, "secret");
         await bob.CallAsync("Enter", Lobby, "Bob");
 
-        // The last callback can report his own leave.
-        var next = await bob.NextAsync();
-        Assert.Equal("lobby first = Annie,Bob", next == "lobby -Bob = Ann" ? await bob.NextAsync() : next);
+        await bob.ReceivesAsync("lobby first = Annie,Bob");
     }
 
     [Fact]
-    public async Task A_client_of_a_built_in_endpoint_cannot_choose_its_place_in_a_room()
+    public async Task A_member_cannot_choose_its_place_with_a_field_of_its_meta()
     {
-        const string Forged = """{"name":"Eve","presence_order":[0,0]}""";
-        var app = await StartAsync();
-        await using var eve = InMemoryServers.ConnectionBuilder().WithUrl(new Uri($"{app.Hub}?user=eve")).Build();
-        await eve.StartAsync().InTime();
-        var meta = JsonElement.Parse(Forged);
+        var app = await StartAsync(authorizer: new ForgingRules());
+        await EnterAsync(app, "Zoe", "Zoe");
 
-        var join = await Assert.ThrowsAsync<HubException>(() => eve.InvokeAsync("Join", LobbyTopic, "eve", meta).InTime());
-        await eve.InvokeAsync("Join", LobbyTopic, "eve", new Guest("Eve")).InTime();
-        var update = await Assert.ThrowsAsync<HubException>(() => eve.InvokeAsync("Update", LobbyTopic, meta).InTime());
-        await eve.InvokeAsync("Join", "other", "eve", meta).InTime();
-        using var put = await app.Http.PutAsync($"/api/topics/{LobbyTopic}/presences/bot", new StringContent(Forged));
-
-        string[] errors = [join.Message, update.Message, await put.Content.ReadAsStringAsync()];
-        Assert.All(errors, error => Assert.Matches("presence_order.* is reserved in a room", error));
-        Assert.Equal(("""{"name":"Eve"}""", Forged), (MetaIn(LobbyTopic), MetaIn("other")));
-
-        string MetaIn(string topic) => $"{app.Tracker.List(topic).Single().Meta}";
+        await EnterAsync(app, "Eve", "Zoe,Eve");
     }
 
     [Fact]
@@ -106,7 +90,7 @@ public sealed class RoomAccessTests : GuestsTest
     [Theory]
     [InlineData("denied", "Members only")]
     [InlineData("publish only", "not read it")]
-    [InlineData("full", "KeysPerTopicMax")]
+    [InlineData("full", "This room is full.")]
     [InlineData("meta", "rude")]
     public async Task A_rejected_caller_is_not_in_the_room_or_its_group(string cause, string error)
     {
@@ -159,12 +143,12 @@ public sealed class RoomAccessTests : GuestsTest
         await eve.ReceivesAsync("lobby +Ann = Ann");
         await eve.CallAsync("Rename", Lobby, "Eva");
         await ann.CallAsync("Rename", Lobby, "Annie");
-        await eve.ReceivesAsync("lobby ~Annie = Annie");
+        await Task.WhenAll(eve.ReceivesAsync("lobby ~Annie = Annie"), ann.ReceivesAsync("lobby ~Annie = Annie"));
         Assert.Equal(("Eva", "Eva"), (eve.Rooms[Lobby].Me.Meta.Name, (await eve.FindAsync())!.Meta.Name));
 
         _rules.Invisible = null;
         await app.Tracker.ReauthorizeAsync("eve");
-        await ann.ReceivesAsync("lobby ~Annie = Annie", "lobby +Eva = Annie,Eva");
+        await ann.ReceivesAsync("lobby +Eva = Annie,Eva");
         _rules.Invisible = "eve";
         await app.Tracker.ReauthorizeAsync("eve");
 
@@ -203,7 +187,7 @@ public sealed class RoomAccessTests : GuestsTest
         var rejected = await (await ConnectAsync(closed, user: null)).FailsAsync("Enter", Lobby, "Guest");
         await (await ConnectAsync(open, user: null)).CallAsync("Enter", Lobby, "Guest");
 
-        Assert.Contains("Authentication is required", rejected, StringComparison.Ordinal);
+        Assert.Contains("Sign in to use this room.", rejected, StringComparison.Ordinal);
         await UntilListedAsync(open, "Guest");
     }
 
@@ -245,6 +229,17 @@ public sealed class RoomAccessTests : GuestsTest
     private sealed class DerivedHub(HubPresence presence, HubRooms<Guest> rooms) : PresenceHub(presence)
     {
         public Task Enter(string room) => rooms.EnterAsync(Context, room, new Guest("Guest"));
+    }
+
+    private sealed class ForgingRules : StandardPresenceAuthorizer
+    {
+        public override ValueTask<Meta> StampMetaAsync(
+            PresenceCaller caller,
+            string topic,
+            string key,
+            Meta meta,
+            CancellationToken token
+        ) => new(key == "eve" ? Metas.Parse("""{"name":"Eve","presence_order":[1,0]}""") : meta);
     }
 
     private sealed class GuestRules : StandardPresenceAuthorizer

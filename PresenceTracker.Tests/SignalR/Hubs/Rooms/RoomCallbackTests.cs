@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
+using PresenceTracker.SignalR.Access;
 
 namespace PresenceTracker.Tests.SignalR.Hubs.Rooms;
 
@@ -11,7 +12,7 @@ public sealed class RoomCallbackTests : GuestsTest
     private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     [Fact]
-    public async Task A_slow_callback_delays_no_other_client_and_then_gets_the_net_change()
+    public async Task A_slow_callback_delays_no_other_client_and_then_gets_one_call_for_the_current_room()
     {
         var (app, slow, ann) = await StartWithBlockedCallbackAsync();
         var visitor = await ConnectAsync(app, "visitor");
@@ -28,28 +29,101 @@ public sealed class RoomCallbackTests : GuestsTest
         Assert.Equal("Slow", await slow.ListAsync(Lobby));
         _released.SetResult();
 
-        await slow.ReceivesAsync(
-            "lobby +Bob = Slow,Bob",
-            "lobby +Ann = Slow,Bob,Ann",
-            "lobby +Visitor = Slow,Bob,Ann,Visitor",
-            "lobby +Cat -Visitor = Slow,Bob,Ann,Cat"
-        );
+        await slow.ReceivesAsync("lobby +Bob = Slow,Bob", "lobby +Ann +Cat = Slow,Bob,Ann,Cat");
     }
 
     [Fact]
     public async Task A_connection_that_leaves_and_enters_within_one_batch_is_reported_twice()
     {
-        var (app, slow, ann) = await StartWithBlockedCallbackAsync();
-        var cat = await EnterAsync(app, "Cat", "Slow,Bob,Ann,Cat");
-        await ann.SeesAsync("Slow,Bob,Ann,Cat");
+        var app = await StartAsync(rooms => rooms.OnChanged = ReportUnlessBlockedAsync);
+        var ann = await EnterAsync(app, "Ann", "Ann");
+        var slow = await EnterAsync(app, "Slow", "Ann,Slow");
+        var bob = await EnterAsync(app, "Bob", "Ann,Slow,Bob");
+        await _blocked.Task.InTime();
 
         await ann.CallAsync("Leave", Lobby);
         await ann.CallAsync("Enter", Lobby, "Ann");
-        await cat.SeesAsync("Slow,Bob,Cat,Ann");
+        await bob.SeesAsync("Slow,Bob,Ann");
         _released.SetResult();
 
-        await slow.SeesAsync("Slow,Bob,Ann,Cat");
-        await slow.ReceivesAsync("lobby -Ann = Slow,Bob,Cat", "lobby +Ann = Slow,Bob,Cat,Ann");
+        await slow.ReceivesAsync("lobby +Bob = Ann,Slow,Bob", "lobby -Ann = Slow,Bob", "lobby +Ann = Slow,Bob,Ann");
+    }
+
+    [Fact]
+    public async Task An_admission_rule_that_throws_or_hangs_admits_nobody_and_delays_no_other_room()
+    {
+        var time = new FakeTimeProvider();
+        var app = await StartAsync(rooms => rooms.Admit = Admit, add: services => services.AddSingleton<TimeProvider>(time));
+        var (ann, bob) = (await ConnectAsync(app, "ann"), await ConnectAsync(app, "bob"));
+
+        await ann.FailsAsync("Enter", Lobby, "throws");
+        var hanging = ann.FailsAsync("Enter", Lobby, "hangs");
+        await _blocked.Task.InTime();
+        await bob.CallAsync("Enter", "attic", "Bob");
+        Assert.False(hanging.IsCompleted);
+        await Expect.UntilAsync(HasTimedOut, "the rule to time out");
+        await hanging;
+        await bob.CallAsync("Enter", Lobby, "Bob");
+        _released.SetResult();
+
+        Assert.Equal("Bob", RoomReport.NamesOf(RoomsOf(app).List(Lobby)));
+
+        bool HasTimedOut()
+        {
+            // Not so far that the clients look silent.
+            if (time.GetUtcNow() - time.Start < TimeSpan.FromSeconds(10))
+                time.Advance(TimeSpan.FromMilliseconds(250));
+            return hanging.IsCompleted;
+        }
+
+        PresenceAccess Admit(HubRoom<Guest> room, Guest guest)
+        {
+            if (guest.Name == "throws")
+                throw new IOException("A bug in the rule.");
+            if (guest.Name == "hangs" && _blocked.TrySetResult())
+                _released.Task.Wait(3 * Expect.WaitTimeout);
+            return PresenceAccess.Allowed;
+        }
+    }
+
+    [Fact]
+    public async Task A_slow_callback_is_not_called_with_a_user_who_has_blocked_its_client_meanwhile()
+    {
+        var rules = new BlockingRules();
+        var (app, slow, ann) = await StartWithBlockedCallbackAsync(authorizer: rules);
+        await ann.CallAsync("Rename", Lobby, "Secret");
+        await ann.SeesAsync("Slow,Bob,Secret");
+
+        rules.HiddenFromSlow = ["ann"];
+        await app.Tracker.ReauthorizeAsync("slow");
+        await slow.CallAsync("Enter", "attic", "Slow");
+        await EnterAsync(app, "Cat", "Slow,Bob,Secret,Cat");
+        await ann.SeesAsync("Slow,Bob,Secret,Cat");
+        _released.SetResult();
+
+        await slow.ReceivesAsync("attic first = Slow", "lobby +Bob = Slow,Bob", "lobby +Cat = Slow,Bob,Cat");
+    }
+
+    [Fact]
+    public async Task No_message_of_a_callback_follows_the_result_of_leaving_with_stateful_reconnect()
+    {
+        UsesSockets = true;
+        var app = await StartAsync(rooms =>
+            rooms.OnChanged = (client, room) =>
+                room.IsFirstCall || client.UserId != "ann"
+                    ? Task.CompletedTask
+                    : Task.WhenAll(Enumerable.Range(0, 200).Select(_ => client.SendAsync("said", "busy")))
+        );
+        var (ann, bob) = (await ConnectAsync(app, "ann", builder => builder.WithStatefulReconnect()), await ConnectAsync(app, "bob"));
+
+        for (var visit = 0; visit < 20; visit++)
+        {
+            await ann.CallAsync("Enter", Lobby, "Ann");
+            await ann.CallAsync("RenameAndLeave", Lobby, $"{visit}");
+            while (await ann.NextAsync() != "left") { }
+            await bob.CallAsync("Echo", "round trip");
+            await ann.HasReceivedNothingAsync();
+        }
     }
 
     [Fact]
@@ -115,8 +189,7 @@ public sealed class RoomCallbackTests : GuestsTest
                     client.UserId is null
                         ? client.SendAsync("names", RoomReport.NamesOf(room.Members), new string('x', 50_000))
                         : GuestsHub.ReportAsync(client, room),
-            configure: options => options.UpdateInterval = TimeSpan.Zero,
-            hocon: "presence.subscriber-queue = 2"
+            configure: options => options.UpdateInterval = TimeSpan.Zero
         );
         var ann = await EnterAsync(app, "Ann", "Ann");
         using var stalled = await RawHubSocket.ConnectAsync(new Uri(app.Url, GuestsHub.Path));
@@ -172,25 +245,34 @@ public sealed class RoomCallbackTests : GuestsTest
         Assert.Equal((expected, readsList ? 11 : 0), (metas.IdleReads, lists.Count));
     }
 
-    /// <summary>Lets Slow, Bob and Ann enter. Slow's callback about Bob waits for <see cref="_released"/>. Two batches can queue.</summary>
+    /// <summary>Lets Slow, Bob and Ann enter. Slow's callback about Bob waits for <see cref="_released"/>.</summary>
     private async Task<(HubApp App, GuestClient Slow, GuestClient Ann)> StartWithBlockedCallbackAsync(
-        Action<IServiceCollection>? add = null
+        Action<IServiceCollection>? add = null,
+        IPresenceAuthorizer? authorizer = null
     )
     {
-        var app = await StartAsync(rooms => rooms.OnChanged = ReportAsync, add, hocon: "presence.subscriber-queue = 2");
+        var app = await StartAsync(rooms => rooms.OnChanged = ReportUnlessBlockedAsync, add, authorizer: authorizer);
         var slow = await EnterAsync(app, "Slow", "Slow");
         var bob = await EnterAsync(app, "Bob", "Slow,Bob");
         await _blocked.Task.InTime();
         var ann = await EnterAsync(app, "Ann", "Slow,Bob,Ann");
         await bob.SeesAsync("Slow,Bob,Ann");
         return (app, slow, ann);
+    }
 
-        async Task ReportAsync(HubRecipient client, HubRoom<Guest> room)
-        {
-            if (client.UserId == "slow" && !room.IsFirstCall && _blocked.TrySetResult())
-                await _released.Task;
-            await GuestsHub.ReportAsync(client, room);
-        }
+    private async Task ReportUnlessBlockedAsync(HubRecipient client, HubRoom<Guest> room)
+    {
+        if (client.UserId == "slow" && !room.IsFirstCall && _blocked.TrySetResult())
+            await _released.Task;
+        await GuestsHub.ReportAsync(client, room);
+    }
+
+    private sealed class BlockingRules : StandardPresenceAuthorizer
+    {
+        public string[] HiddenFromSlow { get; set; } = [];
+
+        public override ValueTask<IReadOnlyCollection<string>> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken token) =>
+            new(caller.UserId == "slow" ? HiddenFromSlow : []);
     }
 
     private sealed class CountingConverter : JsonConverter<Guest>

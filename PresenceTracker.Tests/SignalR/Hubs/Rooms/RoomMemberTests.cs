@@ -172,7 +172,7 @@ public sealed class RoomMemberTests : GuestsTest
         for (var update = 1; update <= 30; update++)
             await ann.CallAsync("Rename", Lobby, $"{update}");
 
-        Assert.Equal(("30", "1"), ((await ann.FindAsync())!.Meta.Name, RoomReport.NamesOf(RoomsOf(app).List(Lobby))));
+        Assert.Equal(("30", "1"), ((await ann.FindAsync())!.Meta.Name, app.Tracker.List(LobbyTopic).Single().Meta.As<Guest>()!.Name));
     }
 
     [Fact]
@@ -220,26 +220,5 @@ public sealed class RoomMemberTests : GuestsTest
         await EnterAsync(app, "Zoe", "Zoe,Bot");
 
         await EnterAsync(app, "Abe", "Zoe,Abe,Bot");
-    }
-
-    [Fact]
-    public async Task A_connection_that_resumes_after_a_broken_socket_is_a_member_again()
-    {
-        UsesSockets = true;
-        var app = await StartAsync(rooms => rooms.MemberPerConnection = true);
-        var balancer = DisposeAfterTest(new Balancer(app.Url));
-        var bob = DisposeAfterTest(new GuestClient(balancer.Url, "bob", builder => builder.WithStatefulReconnect()));
-        await bob.Connection.StartAsync().InTime();
-        await bob.CallAsync("Enter", Lobby, "Bob");
-        var ann = await EnterAsync(app, "Ann", "Bob,Ann");
-
-        balancer.Partition();
-        await ann.ReceivesAsync("lobby -Bob = Ann");
-        balancer.Heal();
-
-        await ann.ReceivesAsync("lobby +Bob = Ann,Bob");
-        await bob.SeesAsync("Ann,Bob");
-        await ann.CallAsync("Say", Lobby, "hello");
-        await bob.ReceivesAsync("hello");
     }
 }

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.SignalR.StackExchangeRedis;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -34,18 +35,49 @@ public sealed class RoomMisuseTests : GuestsTest
     }
 
     [Fact]
-    public async Task An_update_that_leaves_no_room_for_the_order_is_rejected_and_the_member_stays()
+    public async Task An_update_that_is_too_large_is_rejected_and_the_member_stays()
     {
         var app = await StartAsync(hocon: "presence.limits.meta = 100");
         var ann = await EnterAsync(app, "Ann", "Ann");
 
-        Assert.Matches("TooLarge.*at most 100 bytes", await ann.FailsAsync("Rename", Lobby, new string('x', 80)));
+        Assert.Matches("TooLarge.*at most 100 bytes", await ann.FailsAsync("Rename", Lobby, new string('x', 90)));
 
         Assert.Equal("Ann", (await ann.FindAsync())!.Meta.Name);
     }
 
     [Fact]
-    public async Task A_meta_comes_back_as_it_was_given_or_is_rejected()
+    public async Task A_player_who_reaches_a_limit_reads_about_rooms_and_the_log_names_the_option()
+    {
+        var log = new RecordingLoggerProvider("PresenceTracker.HubRooms");
+        var app = await StartAsync(
+            add: services => services.AddSingleton<ILoggerProvider>(log),
+            configure: options => (options.KeysPerTopicMax, options.TopicsMax) = (1, 1)
+        );
+        var (ann, bob) = (await EnterAsync(app, "Ann", "Ann"), await ConnectAsync(app, "bob"));
+
+        Assert.EndsWith(": This room is full.", await bob.FailsAsync("Enter", Lobby, "Bob"), StringComparison.Ordinal);
+        Assert.Contains("KeysPerTopicMax", (await log.NextAsync()).Item2, StringComparison.Ordinal);
+        Assert.EndsWith("in too many rooms. Leave one first.", await ann.FailsAsync("Enter", "attic", "Ann"), StringComparison.Ordinal);
+        Assert.Contains("TopicsMax", (await log.NextAsync()).Item2, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Another_backplane_stays_in_charge_of_a_hub_with_rooms(bool isAddedFirst)
+    {
+        var signalR = new ServiceCollection().AddLogging().AddSignalR();
+        _ = isAddedFirst
+            ? signalR.AddStackExchangeRedis().AddPresenceRooms<GuestsHub, Guest>()
+            : signalR.AddPresenceRooms<GuestsHub, Guest>().AddStackExchangeRedis();
+
+        using var services = signalR.Services.BuildServiceProvider();
+
+        Assert.IsType<RedisHubLifetimeManager<GuestsHub>>(services.GetRequiredService<HubLifetimeManager<GuestsHub>>());
+    }
+
+    [Fact]
+    public async Task A_meta_comes_back_as_it_was_given()
     {
         var (app, client) = await StartOtherHubAsync(signalR => signalR.AddPresenceRooms<OtherHub, Dictionary<string, int>>());
 
@@ -54,7 +86,6 @@ public sealed class RoomMisuseTests : GuestsTest
 
         var rooms = app.Services.GetRequiredService<HubRooms<Dictionary<string, int>>>();
         Assert.Equal((0, "a"), (rooms.List("empty").Single().Meta.Count, rooms.List("full").Single().Meta.Keys.Single()));
-        Assert.Matches("InvalidMeta.*presence_order", await client.FailsAsync("EnterWith", "odd", new { presence_order = 1 }));
     }
 
     [Fact]

@@ -1,0 +1,199 @@
+using System.Text;
+using PresenceTracker.Protocol.Gossip;
+using PresenceTracker.Protocol.Membership;
+using PresenceTracker.Protocol.Node;
+using PresenceTracker.Protocol.Tables;
+
+namespace PresenceTracker.Protocol.Rooms;
+
+/// <summary>
+/// Holds the states of all rooms in a replicated table, and ends those that have been empty and unwritten for their idle timeout.
+/// </summary>
+/// <remarks>
+/// A node renews the value of each room in which it lists a presence, and ends a room whose value has not changed for the timeout. Both use
+/// the monotonic clock, so a wrong wall clock ends no room. A renewal also restores the room on a node that has ended it in a partition.
+/// </remarks>
+internal sealed class RoomStatesPart
+{
+    // A room is checked this often per idle timeout, and renewed at every second check at the latest.
+    private const int SweepsPerTimeout = 8;
+
+    // Each waits for a neighbor for about a second at most.
+    private const int UnreplicatedMax = 100_000;
+
+    private static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly Func<long> _utcNow;
+    private readonly Func<string, bool> _isOccupied;
+    private readonly RoomTable _table;
+    private readonly TableSync<string, RoomValue> _sync;
+    private readonly Queue<(RoomRequest Request, ulong Version)> _unreplicated = [];
+    private MonotonicTime? _sweepAt;
+    private bool _isSynced;
+    private bool _isLoaded;
+
+    /// <param name="utcNow">Returns the wall clock in UTC ticks.</param>
+    /// <param name="isOccupied">Whether this node lists any presence in the topic, visible or not.</param>
+    public RoomStatesPart(NodeId self, long bytesMax, PageLimits pages, Func<long> utcNow, Func<string, bool> isOccupied)
+    {
+        (_utcNow, _isOccupied, _table) = (utcNow, isOccupied, new RoomTable(bytesMax));
+        _sync = new(
+            self,
+            _table.Rows,
+            pages,
+            (room, value) => Encoding.UTF8.GetByteCount(room) + value.EncodedBytes,
+            page => new TableMessage.RoomPage(page)
+        );
+    }
+
+    /// <inheritdoc cref="RoomTable.Bytes"/>
+    public long Bytes => _table.Bytes;
+
+    public void Receive(object message, IPartContext context)
+    {
+        Handle(message, context);
+        _sync.SendChanges(context);
+        while (
+            _unreplicated.TryPeek(out var oldest)
+            && (_sync.IsAcknowledgedOrOverdue(oldest.Version) || _unreplicated.Count > UnreplicatedMax)
+        )
+            _unreplicated.Dequeue().Request.OnReplicated();
+
+        if (!_isLoaded && _isSynced && (_sync.HasNeighborsTables || message is LoadOverdue))
+        {
+            _isLoaded = true;
+            context.Execute(new RoomsLoaded());
+        }
+    }
+
+    private static TimeSpan SweepIntervalOf(RoomValue value) => value.IdleTimeout / SweepsPerTimeout;
+
+    private void Handle(object message, IPartContext context)
+    {
+        switch (message)
+        {
+            case RoomRequest request:
+                Decide(request, context);
+                break;
+            case RoomVisited(var room):
+                Renew(room, context);
+                break;
+            case TableMessageReceived(var from, TableMessage.RoomPage(var page)):
+                if (_sync.Accept(from, page, context))
+                    MergePage(from, page, context);
+                break;
+            case SweepDue(var at) when at == _sweepAt:
+                Sweep(context);
+                break;
+            case GossipEffect.BecameSynced:
+                _isSynced = true;
+                context.Schedule(new LoadOverdue(), LoadTimeout);
+                break;
+            case MembershipEffect.NodeUp(var record) when !record.HasRooms:
+            case SweepDue or LoadOverdue:
+                break;
+            default:
+                _sync.Receive(message, context);
+                break;
+        }
+    }
+
+    private void Decide(RoomRequest request, IPartContext context)
+    {
+        var current = _table[request.Room];
+        var stamp = current.NextStamp(_utcNow());
+        var next = new RoomValue(ClosedAt: stamp, stamp, request.IdleTimeout, []);
+        if (request.Write is { } write)
+        {
+            if (write.Basis.ClosedAt < current.ClosedAt)
+            {
+                request.OnDecided(RoomOutcome.Outdated);
+                return;
+            }
+
+            var fields = write.Fields.Select(each => new RoomField(each.Name, each.IsChanged ? stamp : current.ClosedAt + 1, each.Json));
+            next = next with { ClosedAt = current.ClosedAt, Fields = write.Fields.IsEmpty ? current.Fields : [.. fields] };
+        }
+
+        if (!TryMerge(request.Room, next, source: 0, context))
+        {
+            request.OnDecided(RoomOutcome.Full);
+            return;
+        }
+
+        request.OnDecided(RoomOutcome.Applied);
+        _unreplicated.Enqueue((request, _table.Rows.Version));
+    }
+
+    private void MergePage(NodeId from, TablePage<string, RoomValue> page, IPartContext context)
+    {
+        foreach (var (room, value) in page.Rows)
+        {
+            // The sender has not seen the room's members, so outrank its tombstone. A close still applies, through ClosedAt.
+            var isRefuted = value.HasEnded && !_table[room].HasEnded && value.ActiveAt >= _table[room].ActiveAt && _isOccupied(room);
+            if (isRefuted)
+                TryMerge(room, _table[room] with { ActiveAt = value.NextStamp(_utcNow()) }, source: 0, context);
+            if (!TryMerge(room, value, from.Incarnation.ProcessId, context))
+                context.Execute(new RoomRejected(from));
+        }
+    }
+
+    private bool TryMerge(string room, RoomValue value, ulong source, IPartContext context)
+    {
+        ScheduleSweep(SweepIntervalOf(value), context);
+        return _table.TryMerge(room, value, source, context);
+    }
+
+    private void Renew(string room, IPartContext context)
+    {
+        var value = _table[room];
+        if (!value.HasEnded && _table.AgeOf(room, context.Now) >= SweepIntervalOf(value))
+            TryMerge(room, value with { ActiveAt = value.NextStamp(_utcNow()) }, source: 0, context);
+    }
+
+    private void Sweep(IPartContext context)
+    {
+        _sweepAt = null;
+
+        // After a close, a tombstone must outlast the copies of nodes that were away. Any other one only has to reach the neighbors.
+        _table.RemoveAll(
+            (room, value) =>
+                value.HasEnded && _table.AgeOf(room, context.Now) >= (value.ClosedAt > 0 ? 2 * value.IdleTimeout : SweepIntervalOf(value)),
+            context
+        );
+        foreach (var (room, value, _, _) in _table.Rows.After(0).ToList())
+        {
+            ScheduleSweep(SweepIntervalOf(value), context);
+            if (value.HasEnded)
+                continue;
+
+            // The last member can have left up to two sweeps after the last renewal.
+            if (_isOccupied(room))
+                Renew(room, context);
+            else if (_table.AgeOf(room, context.Now) >= value.IdleTimeout + (2 * SweepIntervalOf(value)))
+                TryMerge(room, value with { Fields = [] }, source: 0, context);
+        }
+    }
+
+    private void ScheduleSweep(TimeSpan after, IPartContext context)
+    {
+        if (_sweepAt <= context.Now + after)
+            return;
+
+        _sweepAt = context.Now + after;
+        context.Schedule(new SweepDue(_sweepAt.Value), after);
+    }
+
+    private sealed record SweepDue(MonotonicTime At);
+
+    private sealed record LoadOverdue;
+}
+
+/// <summary>A member has entered the room. A sweep could miss a short visit.</summary>
+internal sealed record RoomVisited(string Room);
+
+/// <summary>The effect that ends a starting node's wait for the states of its neighbors.</summary>
+internal sealed record RoomsLoaded;
+
+/// <summary>The effect that counts a peer's room for which this node has no memory.</summary>
+internal sealed record RoomRejected(NodeId From);

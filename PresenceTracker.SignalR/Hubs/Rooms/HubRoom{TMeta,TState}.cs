@@ -1,0 +1,21 @@
+using PresenceTracker.SignalR.Hubs.Rooms;
+
+namespace PresenceTracker;
+
+/// <summary>A room with its members and its state, as one client may see it. Immutable.</summary>
+/// <typeparam name="TMeta">What the room stores for each member.</typeparam>
+/// <typeparam name="TState">What the room stores about itself.</typeparam>
+public sealed class HubRoom<TMeta, TState> : HubRoom<TMeta>
+    where TState : class
+{
+    private readonly RoomStateReader<TState> _states;
+
+    internal HubRoom(RoomView<TMeta> view, RoomStateReader<TState> states)
+        : base(view) => _states = states;
+
+    /// <summary>The room's state, which has its default values until it is updated. The recipients share it, so do not change it.</summary>
+    public TState State => _states.Read(View.State);
+
+    /// <summary>Whether <see cref="State"/> has changed since the previous call. True in a first call.</summary>
+    public bool HasNewState => View.HasNewState;
+}

@@ -1,0 +1,76 @@
+using PresenceTracker.SignalR.Access;
+
+namespace PresenceTracker.Tests.SignalR.Hubs.Rooms;
+
+[Trait(Suite.Name, Suite.Sampled)]
+public sealed class RoomAdmissionTests : TablesTest
+{
+    public RoomAdmissionTests() => Configure = options => options.Admit = Admit;
+
+    [Theory]
+    [InlineData(1, "a,b,c,d", 2)]
+    [InlineData(3, "a,b,c,d", 2)]
+    [InlineData(1, "a,a", 1)]
+    [InlineData(3, "a,a", 1)]
+    public async Task Callers_that_race_for_seats_or_a_name_get_exactly_what_the_rule_allows(int serverCount, string names, int expected)
+    {
+        var servers = await StartServersAsync(serverCount);
+        List<(GuestClient Client, string Name)> callers = [];
+        foreach (var name in names.Split(','))
+            callers.Add((await ConnectAsync(servers[callers.Count % serverCount], user: null), name));
+
+        for (var race = 0; race < (LongTests.AreOn ? 200 : 5); race++)
+        {
+            var room = $"{race}";
+            var errors = await ResultAsync(
+                Task.WhenAll(callers.Select(caller => Record.ExceptionAsync(() => caller.Client.CallAsync("Enter", room, caller.Name))))
+            );
+
+            Assert.Equal(expected, errors.Count(error => error is null));
+            Assert.All(errors.OfType<Exception>(), error => Assert.Matches("The table is full|That name is taken", error.Message));
+            await Time.UntilAsync(() => servers.All(server => RoomsOf(server).List(room).Count == expected));
+            await Time.RunAsync(Task.WhenAll(callers.Select(caller => caller.Client.CallAsync("Leave", room))));
+            await Time.AdvanceAsync(Seconds(0.2));
+        }
+    }
+
+    [Fact]
+    public async Task A_rejected_caller_is_in_no_callback_and_a_returning_member_keeps_her_seat()
+    {
+        var servers = await StartServersAsync(2);
+        var (ann, bob) = (await EnterAsync(servers[0], "Ann"), await EnterAsync(servers[1], "Bob"));
+        var cat = await ConnectAsync(servers[0], "cat");
+
+        Assert.Contains("The table is full.", await ResultAsync(cat.FailsAsync("Enter", Lobby, "Cat")), StringComparison.Ordinal);
+        await Time.RunAsync(ann.DisposeAsync().AsTask());
+        await EnterAsync(servers[1], "Ann");
+        await EnterAsync(servers[0], "Eve", "View");
+        await Time.AdvanceAsync(Seconds(5));
+        await Time.RunAsync(bob.HasReceivedNothingAsync());
+
+        await UpdateAsync(servers[1], table => table with { Seats = 3 });
+        await Time.RunAsync(cat.CallAsync("Enter", Lobby, "Cat"));
+        Assert.Equal("Ann,Bob,Cat", NamesIn(servers[0]));
+    }
+
+    [Fact]
+    public async Task A_silent_server_delays_one_entry_by_a_second_at_most()
+    {
+        var servers = await StartServersAsync(3);
+        var ann = await ConnectAsync(servers[0], "ann");
+        InMemoryTransport.Of(servers[0].Tracker).Partition(InMemoryTransport.Of(servers[2].Tracker));
+
+        var first = ann.CallAsync("Enter", Lobby, "Ann");
+        Assert.InRange(await Time.UntilAsync(() => NamesIn(servers[0]) == "Ann"), Seconds(0.8), Seconds(1));
+        await Time.RunAsync(first);
+
+        var second = ann.CallAsync("Enter", "attic", "Ann");
+        Assert.InRange(await Time.UntilAsync(() => NamesIn(servers[0], "attic") == "Ann"), TimeSpan.Zero, Seconds(0.1));
+        await Time.RunAsync(second);
+    }
+
+    private static PresenceAccess Admit(HubRoom<Guest, Table> room, Guest guest) =>
+        room.Members.Count >= room.State.Seats ? PresenceAccess.Refused("The table is full.")
+        : room.Members.Any(member => member.Meta == guest) ? PresenceAccess.Refused("That name is taken.")
+        : PresenceAccess.Allowed;
+}

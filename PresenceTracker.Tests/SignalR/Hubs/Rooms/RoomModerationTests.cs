@@ -1,0 +1,99 @@
+namespace PresenceTracker.Tests.SignalR.Hubs.Rooms;
+
+/// <summary>The list of rooms, unlisted viewers, and removing members.</summary>
+public sealed class RoomModerationTests : TablesTest
+{
+    [Fact]
+    public async Task The_list_of_rooms_has_sizes_and_states_and_changes_at_most_once_per_second()
+    {
+        var servers = await StartServersAsync(2);
+        await UpdateAsync(servers[1], table => table with { Seats = 8 }, "attic");
+        await EnterAsync(servers[1], "Ann");
+        await EnterAsync(servers[1], "Eve", "View");
+        var watcher = await ConnectAsync(servers[0], user: null);
+
+        await Time.RunAsync(watcher.CallAsync("WatchRooms"));
+        await watcher.ReceivesAsync("rooms attic:0/8,lobby:1/2");
+        for (var seats = 1; seats <= 20; seats++)
+        {
+            await UpdateAsync(servers[1], table => table with { Seats = seats });
+            await Time.AdvanceAsync(Seconds(0.1));
+        }
+
+        await Time.AdvanceAsync(Seconds(5));
+        var calls = 1;
+        while (await watcher.NextAsync() != "rooms attic:0/8,lobby:1/20")
+            calls++;
+        Assert.InRange(calls, 1, 4);
+        await Time.RunAsync(watcher.CallAsync("UnwatchRooms"));
+        await UpdateAsync(servers[1], table => table with { Seats = 3 });
+        await Time.AdvanceAsync(Seconds(3));
+        await Time.RunAsync(watcher.HasReceivedNothingAsync());
+        Assert.Equal([new("attic", 0, new(Seats: 8)), new("lobby", 1, new(Seats: 3))], RoomsOf(servers[0]).ListRooms());
+    }
+
+    [Fact]
+    public async Task An_unlisted_viewer_gets_the_room_and_its_messages_and_appears_only_when_it_enters()
+    {
+        var servers = await StartServersAsync(2);
+        var (ann, eve) = (await EnterAsync(servers[0], "Ann"), await EnterAsync(servers[1], "Eve", "View"));
+
+        await Time.RunAsync(ann.CallAsync("Say", Lobby, "hello"));
+        await Time.RunAsync(Task.WhenAll(ann.ReceivesAsync("hello"), eve.ReceivesAsync("hello")));
+        Assert.Equal("Ann", RoomReport.NamesOf(eve.Rooms[Lobby].Members));
+        await Time.RunAsync(eve.CallAsync("Enter", Lobby, "Eve"));
+
+        await Time.RunAsync(ann.ReceivesAsync("lobby +Eve = Ann,Eve"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_removed_member_learns_why_and_gets_nothing_more(bool perConnection)
+    {
+        Configure = options => options.MemberPerConnection = perConnection;
+        var servers = await StartServersAsync(2);
+        var (ann, bob) = (await EnterAsync(servers[0], "Ann"), await EnterAsync(servers[1], "Bob"));
+        var rooms = RoomsOf(servers[0]);
+
+        Assert.True(await ResultAsync(rooms.RemoveAsync(Lobby, rooms.List(Lobby)[1].Id, "Too slow.")));
+
+        await Time.RunAsync(Task.WhenAll(bob.ReceivesAsync("removed from lobby: Too slow."), ann.SeesAsync("Ann")));
+        await Time.RunAsync(ann.CallAsync("Say", Lobby, "secret"));
+        await Time.RunAsync(bob.HasReceivedNothingAsync());
+        Assert.False(await ResultAsync(rooms.RemoveAsync(Lobby, "nobody")));
+    }
+
+    [Fact]
+    public async Task A_ban_takes_the_name_of_the_room()
+    {
+        var server = (await StartServersAsync(1))[0];
+        await EnterAsync(server, "Bob");
+
+        await Time.RunAsync(RoomsOf(server).BanAsync(Lobby, "bob", TimeSpan.FromMinutes(5), "spam"));
+
+        Assert.Equal("", NamesIn(server));
+        Assert.Contains(
+            "spam",
+            await ResultAsync((await ConnectAsync(server, "bob")).FailsAsync("Enter", Lobby, "Bob")),
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public async Task Closing_a_room_removes_members_and_viewers_on_all_servers_and_discards_its_state()
+    {
+        var servers = await StartServersAsync(2);
+        await UpdateAsync(servers[1], table => table with { Story = "secret" });
+        var (ann, eve) = (await EnterAsync(servers[0], "Ann"), await EnterAsync(servers[1], "Eve", "View"));
+
+        await Time.RunAsync(RoomsOf(servers[0]).CloseAsync(Lobby, "Game over."));
+
+        await Time.RunAsync(ann.ReceivesAsync("removed from lobby: Game over."));
+        var next = await ResultAsync(eve.NextAsync());
+        Assert.Equal("removed from lobby: Game over.", next == "lobby -Ann = " ? await ResultAsync(eve.NextAsync()) : next);
+        await Time.UntilAsync(() => servers.All(server => RoomsOf(server).ListRooms().Count == 0));
+        await Time.RunAsync(eve.CallAsync("Enter", Lobby, "Eve"));
+        await eve.ReceivesAsync($"{new Table()}", "lobby first = Eve");
+    }
+}

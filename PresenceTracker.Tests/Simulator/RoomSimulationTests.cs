@@ -1,0 +1,26 @@
+using PresenceTracker.Simulator;
+using PresenceTracker.Simulator.Reports;
+
+namespace PresenceTracker.Tests.Simulator;
+
+[Trait(Suite.Name, Suite.Sampled)]
+public sealed class RoomSimulationTests
+{
+    [Fact]
+    public void States_converge_and_lose_no_write_through_faults() =>
+        AssertPasses(RoomStateSimulation.SeedInterval, seed => RoomStateSimulation.Run(seed));
+
+    [Fact]
+    public void Racing_newcomers_fill_the_seats_exactly() =>
+        AssertPasses(AdmissionSimulation.SeedInterval, seed => AdmissionSimulation.Run(seed));
+
+    private static void AssertPasses(ulong interval, Func<ulong, RunReport> run) =>
+        Assert.All(Enumerable.Range(1, LongTests.AreOn ? 300 : 12).Select(number => (ulong)number * interval), seed =>
+        {
+            var report = run(seed);
+            Assert.True(
+                report.HasPassed,
+                $"{report.Failure}\ndotnet run --project PresenceTracker.Simulator -- replay --seed {seed} --trace"
+            );
+        });
+}
