@@ -153,8 +153,8 @@ public sealed class DefaultAccessTests : WebServerTest
         Assert.Equal(["game:1", "game:2", "online", "room:board"], app.Tracker.TopicsOf("ann"));
 
         var guest = await ConnectAsync(app, user: null);
-        await guest.AssertRejectedAsync("Authentication is required", "Enter", "board");
-        await guest.AssertRejectedAsync(NeedsUser, "Members", "board");
+        await guest.AssertRejectedAsync("Sign in to use this room.", "Enter", "board");
+        await guest.AssertRejectedAsync("Sign in to use this room.", "Members", "board");
         Assert.Contains(app.Log.Entries, entry => entry.Text.Contains("AllowAnonymousReads(\"online\")", StringComparison.Ordinal));
     }
 
