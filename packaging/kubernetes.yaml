@@ -20,14 +20,19 @@ spec:
   ports: [{ name: http, port: 80, targetPort: 5000 }]
 ---
 apiVersion: apps/v1
-kind: Deployment
+kind: StatefulSet
 metadata: { name: presence }
 spec:
   # Remove this line if you use an autoscaler. Otherwise each apply resets the replica count.
   replicas: 3
   selector: { matchLabels: { app: presence } }
-  # Replace one pod at a time, and continue only when the new pod has synchronized with the cluster.
-  strategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } }
+  serviceName: presence-nodes
+  # The pods start together. An update still replaces one at a time, and continues only when the new pod has synchronized.
+  podManagementPolicy: Parallel
+  # Each pod's SQLite store keeps the bans and last-seen times, even if all pods are deleted.
+  volumeClaimTemplates:
+    - metadata: { name: state }
+      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
   template:
     metadata: { labels: { app: presence } }
     spec:
@@ -35,11 +40,11 @@ spec:
       topologySpreadConstraints:
         - { maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: { matchLabels: { app: presence } } }
       # With the container's securityContext, this meets the "restricted" Pod Security Standard. 1654 is the user of the .NET images.
-      securityContext: { runAsNonRoot: true, runAsUser: 1654, runAsGroup: 1654, seccompProfile: { type: RuntimeDefault } }
+      securityContext: { runAsNonRoot: true, runAsUser: 1654, runAsGroup: 1654, fsGroup: 1654, seccompProfile: { type: RuntimeDefault } }
       # 5 s for preStop, and 35 s for the node to move its clients and leases to other pods and exit. See docs/reference/shutdown.md.
       terminationGracePeriodSeconds: 40
       automountServiceAccountToken: false
-      volumes: [{ name: tmp, emptyDir: {} }, { name: state, emptyDir: {} }]
+      volumes: [{ name: tmp, emptyDir: {} }]
       containers:
         - name: presence
           # Add your registry name. Use a new tag for each release, or an upgrade keeps running the old image.
@@ -59,7 +64,7 @@ spec:
             - { name: PRESENCE_HUB_DRAIN_TIMEOUT, value: 20s }
             - { name: PRESENCE_API_KEY, valueFrom: { secretKeyRef: { name: presence, key: api-key } } }
             - { name: PRESENCE_TOKEN, valueFrom: { secretKeyRef: { name: presence, key: token } } }
-            # A pod's own store is deleted with the pod. To keep bans even if all pods are, add a store key with a PostgreSQL URL.
+            # To use PostgreSQL instead of SQLite, add a store key with its URL.
             - { name: PRESENCE_STORE, valueFrom: { secretKeyRef: { name: presence, key: store, optional: true } } }
             # The Secret has these keys only during a rotation. See docs/operations/secret-rotation.md.
             - { name: PRESENCE_PREVIOUS_API_KEY, valueFrom: { secretKeyRef: { name: presence, key: previous-api-key, optional: true } } }

@@ -101,6 +101,15 @@ public sealed partial class PackagingTests
     }
 
     [Fact]
+    public void The_store_of_a_pod_outlives_the_pod()
+    {
+        var manifest = Repository.Read("packaging", "kubernetes.yaml");
+        var volume = Regex.Match(manifest, @"name: (\w+), mountPath: /var/lib/presence ").Groups[1].Value;
+
+        Assert.Matches($@"volumeClaimTemplates:\s+- metadata: {{ name: {volume} }}", manifest);
+    }
+
+    [Fact]
     public void The_image_starts_the_program()
     {
         var entry = JsonSerializer.Deserialize<string[]>(Regex.Match(Image, "^ENTRYPOINT (.+)$", RegexOptions.Multiline).Groups[1].Value)!;
