@@ -12,6 +12,8 @@ internal sealed class AdmissionSimulation
     // An arbitrary number that separates this random sequence from the cluster's, which uses the plain seed.
     private const ulong Salt = 0x73656174;
 
+    private const int EventsPerRaceMax = 200_000;
+
     private readonly Prng _prng;
     private readonly SimulatedCluster _cluster;
     private int _lastName;
@@ -116,11 +118,19 @@ internal sealed class AdmissionSimulation
         return newcomer;
     }
 
-    private void RunUntilReturned(List<Newcomer> newcomers) =>
+    private void RunUntilReturned(List<Newcomer> newcomers)
+    {
+        var handledBefore = _cluster.Events.HandledCount;
         _cluster.Events.RunUntil(
-            () => newcomers.Count > 0 && newcomers.TrueForAll(newcomer => newcomer.IsAdmitted is not null),
+            () =>
+            {
+                var handled = _cluster.Events.HandledCount - handledBefore;
+                Require(handled < EventsPerRaceMax, "a race causes no message storm", $"{handled} events");
+                return newcomers.Count > 0 && newcomers.TrueForAll(newcomer => newcomer.IsAdmitted is not null);
+            },
             Seconds(30),
             () => "all entries have returned",
             step: Seconds(0.01)
         );
+    }
 }

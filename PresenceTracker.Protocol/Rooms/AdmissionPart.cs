@@ -57,7 +57,11 @@ internal sealed class AdmissionPart(NodeDirectory directory, Func<string, TopicV
                     Resend(overdue, context);
                 break;
             case RecheckDue(var peer, var room, var stamp):
-                if (Pending(room, stamp) is { } behind && !behind.Granted.Contains(ProcessOf(peer)))
+                if (
+                    Pending(room, stamp) is { } behind
+                    && behind.Rechecks.Remove(ProcessOf(peer))
+                    && !behind.Granted.Contains(ProcessOf(peer))
+                )
                     Ask(peer, behind, context);
                 break;
             case ProbeDue:
@@ -136,7 +140,8 @@ internal sealed class AdmissionPart(NodeDirectory directory, Func<string, TopicV
         var isBehind = granted.Digest != MembersDigest.Of(list(round.Room), from);
         if (isBehind && context.Now - (round.BehindSince.GetOrAddRef(ProcessOf(from)) ??= context.Now) < CatchUpMax)
         {
-            context.Schedule(new RecheckDue(from, round.Room, round.Stamp), RecheckAfter);
+            if (round.Rechecks.Add(ProcessOf(from)))
+                context.Schedule(new RecheckDue(from, round.Room, round.Stamp), RecheckAfter);
             return;
         }
 
@@ -230,6 +235,9 @@ internal sealed class AdmissionPart(NodeDirectory directory, Func<string, TopicV
         public LookupTable<ulong, int> Unanswered { get; } = new();
 
         public LookupTable<ulong, MonotonicTime?> BehindSince { get; } = new();
+
+        /// <summary>The peers with a scheduled recheck. Without this limit, each duplicate grant would start a further series.</summary>
+        public SortedSet<ulong> Rechecks { get; } = [];
 
         /// <summary>The claims of other nodes that wait for this round, by address.</summary>
         public SortedDictionary<string, (NodeId Node, ulong Stamp)> Deferred { get; } = new(StringComparer.Ordinal);

@@ -14,6 +14,10 @@ public sealed class RoomSimulationTests
     public void Racing_newcomers_fill_the_seats_exactly() =>
         AssertPasses(AdmissionSimulation.SeedInterval, seed => AdmissionSimulation.Run(seed));
 
+    /// <summary>This seed duplicates messages, and has a flush window of 400 ms.</summary>
+    [Fact]
+    public void Duplicate_grants_that_overtake_a_change_cause_no_message_storm() => Assert.Null(AdmissionSimulation.Run(115).Failure);
+
     private static void AssertPasses(ulong interval, Func<ulong, RunReport> run) =>
         Assert.All(Enumerable.Range(1, LongTests.AreOn ? 300 : 12).Select(number => (ulong)number * interval), seed =>
         {
