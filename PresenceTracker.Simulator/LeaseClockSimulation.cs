@@ -111,7 +111,7 @@ internal sealed class LeaseClockSimulation
 
     private void Stop(SimulatedNode node)
     {
-        LeaseOrderSimulation.HandOver(node, node.Leave);
+        node.HandOverLeases(then: node.Leave);
         RunUntil(() => !node.IsAlive, $"{node} has left");
         _members.Remove(node);
     }

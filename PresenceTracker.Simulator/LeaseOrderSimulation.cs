@@ -1,5 +1,3 @@
-using PresenceTracker.Protocol.Handovers;
-
 namespace PresenceTracker.Simulator;
 
 /// <summary>A run in which backends call for their leases through random nodes. <see cref="LeaseOrderRule"/> checks the result.</summary>
@@ -116,24 +114,14 @@ internal sealed class LeaseOrderSimulation
                 _cluster.Events.After(Seconds(_prng.Pick<double>([0.5, 1.5, 3])), node.Resume);
                 break;
             case OrderFault.Handover:
-                HandOver(node, then: () =>
+                node.HandOverLeases(then: () =>
                 {
                     // The calls that are in progress end first, as an application's requests do.
                     _avoided.Add(node);
-                    node.Schedule(Seconds(3), () => HandOver(node, node.Leave));
+                    node.Schedule(Seconds(3), () => node.HandOverLeases(then: node.Leave));
                 });
                 break;
         }
-    }
-
-    public static void HandOver(SimulatedNode node, Action then)
-    {
-        var waiting = node.Shards.Count;
-        foreach (var shard in node.Shards)
-            node.Tell(
-                shard.Name,
-                new LeaseHandoverRequested(() => node.Directory.Nodes, _ => node.Call(--waiting == 0 ? then : () => { }))
-            );
     }
 
     public static void Check(SimulatedCluster cluster, OrderedBackend backend, TimeSpan clockError)

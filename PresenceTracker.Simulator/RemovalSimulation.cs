@@ -116,9 +116,7 @@ internal sealed class RemovalSimulation
                 break;
             case RemovalFault.Handover:
                 Block(node, nodes[1], duration + Seconds(10));
-                _cluster.Events.After(duration + Seconds(_prng.Between(0, 0.3)), () =>
-                    LeaseOrderSimulation.HandOver(node, then: node.Leave)
-                );
+                _cluster.Events.After(duration + Seconds(_prng.Between(0, 0.3)), () => node.HandOverLeases(then: node.Leave));
                 break;
         }
     }

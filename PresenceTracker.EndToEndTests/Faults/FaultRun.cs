@@ -1,3 +1,4 @@
+using System.Net.Http.Json;
 using System.Net.Sockets;
 using PresenceTracker.Simulator;
 using PresenceTracker.Simulator.Checkers;
@@ -94,8 +95,10 @@ internal sealed class FaultRun : IAsyncDisposable
             var (host, topic, began) = (prng.Next(_clients.Count), prng.Pick(Backend.Topics), _clock.Elapsed);
             try
             {
-                var list = ClientPresenceList.RefsOf(await HostProcess.StateAsync(_clients[host], topic));
-                _history.Add(new ListRead(host, topic, began, _clock.Elapsed, WatchSession.Digest(list.Values.SelectMany(refs => refs))));
+                var list = await _clients[host].GetFromJsonAsync<JsonObject>(WebServer.PathOf(topic, "presences?nodes=true"));
+                var shown = HostWatch.ParsePresences(list!, _cluster, _clock.Elapsed).ToList();
+                _history.Add(new ListRead(host, topic, began, _clock.Elapsed, WatchSession.Digest(shown.Select(one => one.Ref))));
+                shown.ForEach(one => _history.Add(new SeenHolder(one.Ref, one.Holder, one.From)));
             }
             catch (Exception unanswered) when (unanswered is HttpRequestException or SocketException or OperationCanceledException)
             {

@@ -91,12 +91,12 @@ internal sealed class HostWatch : IAsyncDisposable
             var now = _clock.Elapsed;
             if (message.EventType == "presence_state")
             {
-                session.State(ParsePresences(data, now), now);
+                session.State(ParsePresences(data, _cluster, now), now);
             }
             else
             {
                 session.Diff(
-                    ParsePresences(data["joins"]!.AsObject(), now),
+                    ParsePresences(data["joins"]!.AsObject(), _cluster, now),
                     MetasOf(data["leaves"]!.AsObject()).Select(left => (left.Key, ClientPresenceList.RefOf(left.Meta))),
                     now
                 );
@@ -104,9 +104,9 @@ internal sealed class HostWatch : IAsyncDisposable
         }
     }
 
-    private IEnumerable<ShownPresence> ParsePresences(JsonObject presences, TimeSpan now) =>
+    public static IEnumerable<ShownPresence> ParsePresences(JsonObject presences, HostCluster cluster, TimeSpan now) =>
         from one in MetasOf(presences)
-        let holder = _cluster.IndexOf(one.Meta["phx_node"]!.GetValue<string>())
+        let holder = cluster.IndexOf(one.Meta["phx_node"]!.GetValue<string>())
         select new ShownPresence(one.Key, ClientPresenceList.RefOf(one.Meta), one.Meta["n"]!.GetValue<int>(), holder, now);
 
     private static IEnumerable<(string Key, JsonNode Meta)> MetasOf(JsonObject presences) =>

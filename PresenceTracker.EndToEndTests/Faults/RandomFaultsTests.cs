@@ -23,9 +23,6 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
     private const int ShortSeconds = 6;
     private const int SoakSeconds = 600;
 
-    // The rules assume that a ref has one holder and ends with it, but a lease keeps its ref in a handover.
-    private const string NoHandover = "--lease-handover=false";
-
     // A run of this length has each kind of fault several times.
     private const int FullCoverageSeconds = 300;
 
@@ -42,7 +39,7 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
     public async Task Five_Hosts_under_random_faults_lose_no_presence_show_no_ghost_and_converge()
     {
         var network = new ProxyNetwork();
-        await using var cluster = await HostCluster.StartAsync(Hosts, network, NoHandover);
+        await using var cluster = await HostCluster.StartAsync(Hosts, network);
         await RunAsync("five Hosts", cluster, new ProxyLinkFaults(cluster, network), CoverageMin);
     }
 
@@ -51,7 +48,7 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
     public async Task Three_Hosts_on_Redis_under_random_faults_lose_no_presence_show_no_ghost_and_converge()
     {
         await using var machines = LongTests.AreOn ? await NamespaceNetwork.CreateAsync(RedisHosts.Count) : null;
-        await using var hosts = await RedisHosts.StartAsync(machines, NoHandover);
+        await using var hosts = await RedisHosts.StartAsync(machines);
         Assert.All(hosts.Cluster.Hosts, host => Assert.Equal([host.Url.Port], host.ListeningPorts()));
 
         // Each fault affects a larger share of three Hosts, and a link fault cuts a Host off from both others.

@@ -23,7 +23,7 @@ internal sealed class DisturbancePlayer(SimulatedCluster cluster, History histor
                 After(fault.Duration, Restart);
                 break;
             case DisturbanceKind.TerminateAndRestart:
-                node.Tell(Part.Coordinator, new MembershipInput.LeaveRequested());
+                node.HandOverLeases(then: node.Leave);
                 When(() => !node.IsAlive, Restart);
                 break;
             case DisturbanceKind.Suspend:

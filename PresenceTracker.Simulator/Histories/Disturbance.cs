@@ -12,6 +12,9 @@ internal sealed record Disturbance(DisturbanceKind Kind, int Node, int? Other, S
     private static readonly TimeSpan CrashDetectionTime = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan LeaveDetectionTime = TimeSpan.FromSeconds(3);
 
+    /// <summary>Whether the node handed its leases over before it stopped.</summary>
+    public bool IsGracefulStop => Kind == DisturbanceKind.TerminateAndRestart;
+
     /// <summary>When the other nodes must have removed the stopped node's presences. Null if the fault did not stop the process.</summary>
     public TimeSpan? DetectionDeadline =>
         Kind switch

@@ -2,7 +2,8 @@ namespace PresenceTracker.Simulator.Histories;
 
 /// <summary>
 /// Checks a history for ghost presences. Every listed presence was tracked, and has the same content on all nodes. It disappears soon after
-/// it is ended or updated or its node stops, unless a fault affected the nodes involved. No fault allows it to join again.
+/// it is ended or updated, or its node stops without handing it over, unless a fault affected the nodes involved. No fault allows it to
+/// join again.
 /// </summary>
 internal static class GhostRule
 {
@@ -17,16 +18,18 @@ internal static class GhostRule
     public static RuleResult Check(History history, TimeSpan end)
     {
         var shown = history.Sessions.SelectMany(session => session.Shown.Select(one => (Session: session, Presence: one))).ToList();
-        var ended = ListedAfterEnd(history, shown, end);
+        var holders = new Holders(history);
+        var ended = ListedAfterEnd(history, holders, shown, end);
         return ended with
         {
             Violations =
             [
                 .. NeverTracked(history, shown),
                 .. InconsistentRefs(shown),
+                .. holders.Unexplained.Select(same => $"one ref is shown as {same.Key} of {string.Join(" and of ", same)}"),
                 .. ended.Violations,
-                .. RejoinedAfterPartition(history, shown),
-                .. ListedAfterNodeStopped(history, shown, end),
+                .. RejoinedAfterPartition(history, holders, shown),
+                .. ListedAfterNodeStopped(history, holders, shown, end),
             ],
         };
     }
@@ -44,18 +47,17 @@ internal static class GhostRule
     private static IEnumerable<string> InconsistentRefs(List<(WatchSession Session, ShownPresence Presence)> shown) =>
         shown
             .GroupBy(one => one.Presence.Ref)
-            .Where(same =>
-                same.Select(one => (one.Session.Topic, one.Presence.Key, one.Presence.Number, one.Presence.Holder)).Distinct().Count() > 1
-            )
+            .Where(same => same.Select(one => (one.Session.Topic, one.Presence.Key, one.Presence.Number)).Distinct().Count() > 1)
             .Select(same => $"one ref is shown as {string.Join(" and as ", same.Select(one => $"{one.Presence}").Distinct())}");
 
     /// <summary>Finds a presence that left its holder's list before a partition healed, and then came back on the other side.</summary>
     private static IEnumerable<string> RejoinedAfterPartition(
         History history,
+        Holders holders,
         List<(WatchSession Session, ShownPresence Presence)> shown
     ) =>
         from same in shown.GroupBy(one => one.Presence.Ref)
-        let endedAt = same.Where(one => one.Session.Node == one.Presence.Holder)
+        let endedAt = same.Where(one => holders.Until(one.Presence, TimeSpan.MaxValue).Any(holder => holder.Node == one.Session.Node))
             .Max(one => one.Presence.Until ?? (TimeSpan?)TimeSpan.MaxValue)
         from again in same
         where same.Any(earlier => earlier.Session == again.Session && earlier.Presence.Until < again.Presence.From)
@@ -65,7 +67,12 @@ internal static class GhostRule
                 .Any(one => one.Kind == DisturbanceKind.Isolate && endedAt < one.Span.To - Tolerance && one.Span.To <= again.Presence.From)
         select $"node {again.Session.Node} shows {again.Presence} again at {again.Presence.From}, though its holder ended it at {endedAt}";
 
-    private static RuleResult ListedAfterEnd(History history, List<(WatchSession Session, ShownPresence Presence)> shown, TimeSpan end)
+    private static RuleResult ListedAfterEnd(
+        History history,
+        Holders refHolders,
+        List<(WatchSession Session, ShownPresence Presence)> shown,
+        TimeSpan end
+    )
     {
         var shownByKey = shown.ToLookup(one => (one.Session.Topic, one.Presence.Key));
         var sessions = history.Sessions.ToLookup(session => session.Topic);
@@ -84,7 +91,7 @@ internal static class GhostRule
                         write.Node,
                         .. shownByKey[keyWrites.Key]
                             .Where(one => one.Session.SpanOf(one.Presence, end).Overlaps(around))
-                            .Select(one => one.Presence.Holder),
+                            .SelectMany(one => refHolders.Until(one.Presence, around.To), (_, holder) => holder.Node),
                     ];
                 }
 
@@ -218,15 +225,17 @@ internal static class GhostRule
 
     private static IEnumerable<string> ListedAfterNodeStopped(
         History history,
+        Holders holders,
         List<(WatchSession Session, ShownPresence Presence)> shown,
         TimeSpan end
     )
     {
-        var first = history.FirstShown();
         foreach (var (session, presence) in shown)
         {
+            // A lease that has moved ends with its last holder.
+            var (node, since) = holders.Until(presence, end).MaxBy(holder => holder.Since);
             var death = history.Disturbances.FirstOrDefault(one =>
-                one.DetectionDeadline is not null && one.Node == presence.Holder && one.Span.From > first[presence.Ref]
+                one.DetectionDeadline is not null && one.Node == node && one.Span.From > since
             );
             if (death is null)
             {
@@ -234,10 +243,8 @@ internal static class GhostRule
             }
 
             var late = new Span(death.DetectionDeadline!.Value, session.SpanOf(presence, end).To);
-            foreach (
-                var ghost in VisiblePart(presence, late)
-                    .Subtract(history.DisturbancesAmong(session.Node).Select(one => one.EffectSpan), Tolerance)
-            )
+            var exemptions = history.DisturbancesAmong(session.Node).Concat(death.IsGracefulStop ? history.DisturbancesDuring(death) : []);
+            foreach (var ghost in VisiblePart(presence, late).Subtract(exemptions.Select(one => one.EffectSpan), Tolerance))
             {
                 yield return $"node {session.Node} shows {presence} for {ghost}, after {death}";
             }

@@ -10,6 +10,7 @@ internal sealed class History
     private readonly List<LeaseWrite> _writes = [];
     private readonly List<WatchSession> _sessions = [];
     private readonly List<ListRead> _lists = [];
+    private readonly Dictionary<(string Ref, int Node), SeenHolder> _seenHolders = [];
     private readonly List<Disturbance> _disturbances = [];
     private readonly List<Refusal> _refusals = [];
     private readonly List<string> _errors = [];
@@ -20,6 +21,9 @@ internal sealed class History
     public IReadOnlyList<WatchSession> Sessions => _sessions;
 
     public IReadOnlyList<ListRead> Lists => _lists;
+
+    /// <summary>The first list that showed each ref with each holder.</summary>
+    public IEnumerable<SeenHolder> SeenHolders => _seenHolders.Values;
 
     public IReadOnlyList<Disturbance> Disturbances => _disturbances;
 
@@ -43,6 +47,14 @@ internal sealed class History
 
     public void Add(ListRead list) => Record(_lists, list);
 
+    public void Add(SeenHolder seen)
+    {
+        lock (_lock)
+        {
+            _seenHolders.TryAdd((seen.Ref, seen.Node), seen);
+        }
+    }
+
     public void Add(Disturbance disturbance) => Record(_disturbances, disturbance);
 
     public void Add(Refusal refusal) => Record(_refusals, refusal);
@@ -56,17 +68,9 @@ internal sealed class History
         return _disturbances.Where(disturbance => disturbance.IsAmong(among));
     }
 
-    /// <summary>When each ref was shown by any node for the first time.</summary>
-    public SortedDictionary<string, TimeSpan> FirstShown()
-    {
-        var first = new SortedDictionary<string, TimeSpan>(StringComparer.Ordinal);
-        foreach (var shown in _sessions.SelectMany(session => session.Shown))
-        {
-            first[shown.Ref] = first.TryGetValue(shown.Ref, out var before) && before < shown.From ? before : shown.From;
-        }
-
-        return first;
-    }
+    /// <summary>Returns the other faults that were active during a graceful stop, and that may have hindered its handover.</summary>
+    public IEnumerable<Disturbance> DisturbancesDuring(Disturbance stop) =>
+        _disturbances.Where(other => other != stop && other.Span.Overlaps(stop.Span));
 
     /// <summary>Lists the faults, and then all writes and visible presences by key and time, for diagnosing a failure.</summary>
     public IEnumerable<string> Describe(TimeSpan end)

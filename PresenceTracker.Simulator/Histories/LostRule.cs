@@ -2,7 +2,8 @@ namespace PresenceTracker.Simulator.Histories;
 
 /// <summary>
 /// Checks that no presence is lost. After an acknowledged track or renewal, every node lists the key until a request ends it. Faults of the
-/// listing node, the holder or their link are exempt. If the holder stops, the key may be missing until its next renewal.
+/// listing node, the holder or their link are exempt. If the holder crashes, the key may be missing until its next renewal. A graceful
+/// stop of the holder loses nothing, unless another fault hinders its handover.
 /// </summary>
 internal static class LostRule
 {
@@ -19,7 +20,7 @@ internal static class LostRule
         var sessions = history
             .Sessions.Select(session => (Session: session, ByKey: session.Shown.ToLookup(shown => shown.Key, StringComparer.Ordinal)))
             .ToLookup(session => session.Session.Topic);
-        var firstShown = history.FirstShown();
+        var refHolders = new Holders(history);
         List<string> violations = [];
         var (required, checkedTime) = (TimeSpan.Zero, TimeSpan.Zero);
         foreach (var keyWrites in history.Writes.GroupBy(write => (write.Topic, write.Key)))
@@ -35,8 +36,11 @@ internal static class LostRule
             foreach (var (write, expected) in ExpectedSpans(keyWrites, end))
             {
                 var around = new Span(write.Began, expected.To);
-                var holding = shown.Where(one => one.Span.Overlaps(around)).ToList();
-                var holders = new SortedSet<int>(holding.Select(one => one.Presence.Holder));
+                var holding = shown
+                    .Where(one => one.Span.Overlaps(around))
+                    .SelectMany(one => refHolders.Until(one.Presence, around.To))
+                    .ToList();
+                var holders = new SortedSet<int>(holding.Select(holder => holder.Node));
                 var gap = holders.Count > 1 ? TakeoverGapMax : TimeSpan.Zero;
                 foreach (var (session, _) in sessions[keyWrites.Key.Topic])
                 {
@@ -44,10 +48,9 @@ internal static class LostRule
                     var exemptions = history
                         .DisturbancesAmong(holders.Append(session.Node))
                         .Where(one =>
-                            one.Node == session.Node
-                            || !IsStopOfFormerHolder(one, write, holding.Select(other => other.Presence), firstShown)
+                            one.Node == session.Node || !(IsUnhinderedHandover(one, history) || IsStopOfFormerHolder(one, write, holding))
                         )
-                        .Select(one => ExemptionOf(one, write, holders));
+                        .Select(one => IsUnhinderedHandover(one, history) ? one.EffectSpan : ExemptionOf(one, write, holders));
                     required += span.Length > TimeSpan.Zero ? span.Length : TimeSpan.Zero;
                     foreach (var checkedSpan in span.Subtract(exemptions, TimeSpan.Zero))
                     {
@@ -71,17 +74,13 @@ internal static class LostRule
     /// <summary>
     /// Whether the node stopped before the write and has not held the lease since. Another node must then have accepted the write.
     /// </summary>
-    private static bool IsStopOfFormerHolder(
-        Disturbance disturbance,
-        LeaseWrite write,
-        IEnumerable<ShownPresence> holding,
-        SortedDictionary<string, TimeSpan> firstShown
-    ) =>
+    private static bool IsStopOfFormerHolder(Disturbance disturbance, LeaseWrite write, IEnumerable<Holder> holding) =>
         disturbance.DetectionDeadline is not null
         && disturbance.Span.From + InjectionDelay < write.Began
-        && holding
-            .Where(presence => presence.Holder == disturbance.Node)
-            .All(presence => firstShown[presence.Ref] < disturbance.Span.From + InjectionDelay);
+        && holding.Where(holder => holder.Node == disturbance.Node).All(holder => holder.Since < disturbance.Span.From + InjectionDelay);
+
+    private static bool IsUnhinderedHandover(Disturbance disturbance, History history) =>
+        disturbance.IsGracefulStop && !history.DisturbancesDuring(disturbance).Any();
 
     private static Span ExemptionOf(Disturbance disturbance, LeaseWrite write, SortedSet<int> holders) =>
         disturbance.DetectionDeadline is not null

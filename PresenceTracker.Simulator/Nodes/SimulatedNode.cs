@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using PresenceTracker.Protocol.Handovers;
 
 namespace PresenceTracker.Simulator.Nodes;
 
@@ -204,6 +205,14 @@ internal sealed class SimulatedNode
         {
             action();
         }
+    }
+
+    /// <summary>Moves the leases of every shard to a peer, as a node does before it withdraws or leaves.</summary>
+    public void HandOverLeases(Action then)
+    {
+        var waiting = Shards.Count;
+        foreach (var shard in Shards)
+            Tell(shard.Name, new LeaseHandoverRequested(() => Directory.Nodes, _ => Call(--waiting == 0 ? then : () => { })));
     }
 
     /// <summary>Leaves the cluster gracefully, as <c>Tracker.LeaveAsync</c> does.</summary>

@@ -130,9 +130,10 @@ internal sealed class SimulatedClients(History history, Prng prng) : Checker
                 var now = cluster.Events.Elapsed;
                 if (now - began < WaitTimeout)
                 {
-                    history.Add(
-                        new ListRead(slot, topic, began, now, WatchSession.Digest(ViewOf(node, topic).Select(presence => presence.Ref)))
-                    );
+                    var view = ViewOf(node, topic);
+                    history.Add(new ListRead(slot, topic, began, now, WatchSession.Digest(view.Select(presence => presence.Ref))));
+                    foreach (var presence in view)
+                        history.Add(new SeenHolder(presence.Ref, SimulatedCluster.SlotOf(presence.Node.Address), now));
                 }
             });
         }

@@ -326,6 +326,33 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
+    public void Key_that_disappears_in_a_graceful_stop_is_lost_unless_another_fault_hinders_the_handover()
+    {
+        Track("alice", meta: 1, At(10), node: 0);
+        Watch(node: 1).Joins(at: 10, "alice", 1).Leaves(at: 13, "alice", 1);
+        _history.Add(new Disturbance(DisturbanceKind.TerminateAndRestart, 0, null, new Span(At(12), At(14))));
+        Assert.Contains("for 13.00–40.00", Assert.Single(LostRule.Check(_history, End).Violations), StringComparison.Ordinal);
+
+        _history.Add(new Disturbance(DisturbanceKind.Suspend, 2, null, new Span(At(12), At(20))));
+        Assert.Empty(LostRule.Check(_history, End).Violations);
+    }
+
+    [Fact]
+    public void Lease_outlives_a_graceful_stop_only_on_another_node_and_ends_with_that_node()
+    {
+        Track("alice", meta: 1, At(10), node: 0);
+        Watch(node: 1).Joins(at: 10, "alice", 1).Leaves(at: 39, "alice", 1);
+        _history.Add(new Disturbance(DisturbanceKind.TerminateAndRestart, 0, null, new Span(At(12), At(14))));
+        Assert.Contains("for 15.00–39.00", Assert.Single(GhostRule.Check(_history, End).Violations), StringComparison.Ordinal);
+
+        _history.Add(new SeenHolder("ref1", 2, At(13)));
+        Assert.Empty(GhostRule.Check(_history, End).Violations);
+
+        _history.Add(new Disturbance(DisturbanceKind.KillAndRestart, 2, null, new Span(At(20), At(22))));
+        Assert.Contains("for 35.00–39.00", Assert.Single(GhostRule.Check(_history, End).Violations), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void List_must_match_the_event_stream_at_that_time()
     {
         Watch(node: 1).Joins(at: 10, "alice", 1).Joins(at: 20, "bob", 2).Leaves(at: 30, "alice", 1);
