@@ -3,6 +3,7 @@ namespace PresenceTracker.Simulator;
 /// <summary>
 /// A run in which random nodes write and close rooms through a fault. All nodes must then have one state, which
 /// <see cref="RoomStateRule"/> allows. A room must stay for its idle timeout after its last member, and then leave nothing behind.
+/// Nodes that start together must have all rooms when they are ready, and a closed room must open again on any node.
 /// </summary>
 internal sealed class RoomStateSimulation
 {
@@ -82,6 +83,8 @@ internal sealed class RoomStateSimulation
             _cluster.Events.Advance(Seconds(45));
             CheckStates();
             CheckEnd();
+            if (_prng.Chance(0.5))
+                CheckRestartAndReopen();
         });
         _cluster.Coverage.Add($"room state: {_fault}");
         var nodeTime = _cluster.Events.Elapsed * _cluster.Options.Nodes;
@@ -195,6 +198,29 @@ internal sealed class RoomStateSimulation
         _cluster.Events.Advance(3 * IdleTimeout);
         var late = _cluster.Running.FirstOrDefault(node => node.Rooms.Bytes != 0);
         Require(late is null ? null : $"{late} keeps {late.Rooms.Bytes} bytes", "an ended room leaves nothing behind");
+    }
+
+    // The new nodes get the tombstone late, and so still have it when the first node has removed it.
+    private void CheckRestartAndReopen()
+    {
+        var restarted = _cluster.Running.Where(node => node != _home).ToList();
+        _cluster.SetWallClock(restarted[0].Slot, Seconds(_prng.Pick<double>([0, 7200])));
+        Call(RoomChange.Close(restarted[0], Closing, IdleTimeout));
+        _cluster.Events.Advance(Seconds(3));
+        restarted.ForEach(node => node.End("crash"));
+        _cluster.Events.Advance(Seconds(3));
+        var opened = Enumerable.Range(0, _prng.Pick<int>([3, 60, 450])).Select(number => $"opened:{number}").ToList();
+        opened.ForEach(room => Call(RoomChange.Open(_home, room, 10 * IdleTimeout)));
+        restarted = restarted.ConvertAll(node => _cluster.StartNode(node.Slot));
+        _cluster.Events.RunUntil(() => restarted.TrueForAll(node => node.Rooms.IsLoaded), Seconds(90), "the new nodes are ready");
+        var early = restarted.Find(node => opened.Except(node.Rooms.LoadedRooms).Any());
+        Require(early is null ? null : $"{early} had {early.Rooms.LoadedRooms.Length} of {opened.Count}", "a ready node has the states");
+
+        _cluster.Events.RunUntil(() => _home.Rooms[Closing] == RoomValue.None, 3 * IdleTimeout, "the tombstone is removed");
+        Call(RoomChange.Open(_home, Closing, IdleTimeout));
+        _cluster.Events.Advance(Seconds(3));
+        var ended = _cluster.Running.FirstOrDefault(node => node.Rooms[Closing].HasEnded);
+        Require(ended is null ? null : $"{ended} has {ended.Rooms[Closing]}", "a closed room opens again");
     }
 
     private static void Require(string? violation, string rule)

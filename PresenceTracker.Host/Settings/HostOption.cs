@@ -183,7 +183,7 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
         {
             // Their default, auto, does not show what they take.
             _ when setting.Key is "flush-window" or "last-seen-retention" => "TIME",
-            _ when setting.Key is "messages.send-queue" => "SIZE",
+            _ when setting.Key is "messages.send-queue" or "limits.rooms-size" => "SIZE",
             ["[]"] => "HOST:PORT,...",
             ["off"] => null,
             ["on"] => "on/off",

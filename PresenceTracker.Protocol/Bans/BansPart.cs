@@ -22,7 +22,6 @@ internal sealed class BansPart
 
     // Long enough for the lease of a new ban to arrive, so that no second node lists it.
     private static readonly TimeSpan RepairAfter = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan AcknowledgementTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(10);
 
     private readonly Func<long> _utcNow;
@@ -31,7 +30,7 @@ internal sealed class BansPart
     private readonly TableSync<BanKey, BanValue> _sync; // Exchanges the rows with the neighbor nodes, in batches (pages).
     private readonly BanListing _listing; // Compares the leases with the table, and queues the writes that correct them.
     private readonly BanLoading _loading; // Decides when a starting node has all bans.
-    private readonly Queue<Decided> _unacknowledged = []; // Requests that wait for the neighbors, oldest first.
+    private readonly UnacknowledgedWrites _unacknowledged;
     private bool _isRepairScheduled;
     private bool _isSweepScheduled;
 
@@ -47,6 +46,7 @@ internal sealed class BansPart
         _listing = new BanListing(self, _table, _sync, nextRef);
         _sync.IsComplete = !options.HasStore; // With a store (a database), the table has yet to be loaded.
         _loading = new BanLoading(_sync, _listing);
+        _unacknowledged = new UnacknowledgedWrites(_sync.IsAcknowledged);
     }
 
     /// <summary>The estimated memory of the ban table.</summary>
@@ -60,10 +60,7 @@ internal sealed class BansPart
         _sync.SendChanges(context);
         foreach (var writes in _listing.TakeWrites().Chunk(WritesPerRequestMax))
             context.Tell(_shard, new ShardRequest([.. writes]));
-        while (_unacknowledged.TryPeek(out var oldest) && _sync.IsAcknowledged(oldest.Version))
-        {
-            _unacknowledged.Dequeue().Request.Complete();
-        }
+        _unacknowledged.Observe(message, context);
 
         // Until this node has received its peers' presences, a missing lease may simply not have arrived yet.
         if (_loading.IsSynced && _listing.Differing.Count > 0)
@@ -92,17 +89,10 @@ internal sealed class BansPart
             case BanRequest request:
                 Decide(request, now, context);
                 break;
-            case Decided decided:
-                _unacknowledged.Enqueue(decided);
-                if (!_sync.IsAcknowledged(decided.Version))
-                    context.Schedule(new AcknowledgementOverdue(decided), AcknowledgementTimeout);
+            case Decided(var request, var version):
+                _unacknowledged.Add(version, request.Complete, context);
                 break;
-            case AcknowledgementOverdue(var decided):
-                while (_unacknowledged.TryPeek(out var oldest) && oldest.Version <= decided.Version)
-                {
-                    _unacknowledged.Dequeue().Request.Complete();
-                }
-
+            case UnacknowledgedWrites.Overdue:
                 break;
             case TableMessageReceived(var from, TableMessage.BanPage(var page)) when _sync.Accept(from, page, context):
                 Merge(page.Rows, from.Incarnation.ProcessId, now, context);
@@ -185,8 +175,6 @@ internal sealed class BansPart
 
     /// <param name="Version">The version of the table that includes the decision.</param>
     private sealed record Decided(BanRequest Request, ulong Version);
-
-    private sealed record AcknowledgementOverdue(Decided Decided);
 
     private sealed record RepairDue;
 

@@ -58,7 +58,11 @@ internal abstract record GossipEffect : IPartMessage
 
     /// <summary>This node has caught up with the cluster that it joined. It stays synced from now on.</summary>
     /// <param name="Alone">True if there are seeds and none has answered. The effect is repeated with false if a peer appears.</param>
-    public sealed record BecameSynced(bool Alone) : GossipEffect;
+    public sealed record BecameSynced(bool Alone) : GossipEffect
+    {
+        /// <summary>Whether this node has started the cluster, instead of catching up with a peer that was synced.</summary>
+        internal bool IsFirst { get; init; }
+    }
 
     /// <summary>
     /// Digest rounds have stopped because nothing changes. The failure detector's probes carry this root hash until the next such effect. A

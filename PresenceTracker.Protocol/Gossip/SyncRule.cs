@@ -206,6 +206,6 @@ internal sealed class SyncRule(GossipState state)
     {
         IsSynced = true;
         _isAlone = isAlone;
-        step.Emit(new GossipEffect.BecameSynced(isAlone));
+        step.Emit(new GossipEffect.BecameSynced(isAlone) { IsFirst = !state.Peers.All.Any(peer => peer.IsInTarget) });
     }
 }

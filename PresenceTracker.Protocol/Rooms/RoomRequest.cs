@@ -25,7 +25,7 @@ internal abstract class RoomRequest(string room, TimeSpan idleTimeout, RoomWrite
 internal sealed record RoomWrite(RoomValue Basis, ImmutableArray<WrittenField> Fields);
 
 /// <param name="Json">As in <see cref="RoomField"/>.</param>
-/// <param name="IsChanged">Whether the function has changed the field. If not, it is only added, and loses against any change.</param>
+/// <param name="IsChanged">Whether the function has changed the field. See <see cref="RoomField.IsInitial"/>.</param>
 internal readonly record struct WrittenField(string Name, ImmutableArray<byte> Json, bool IsChanged);
 
 internal enum RoomOutcome

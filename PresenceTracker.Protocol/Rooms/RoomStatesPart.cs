@@ -18,19 +18,13 @@ internal sealed class RoomStatesPart
     // A room is checked this often per idle timeout, and renewed at every second check at the latest.
     private const int SweepsPerTimeout = 8;
 
-    // Each waits for a neighbor for about a second at most.
-    private const int UnreplicatedMax = 100_000;
-
-    private static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(5);
-
     private readonly Func<long> _utcNow;
     private readonly Func<string, bool> _isOccupied;
     private readonly RoomTable _table;
     private readonly TableSync<string, RoomValue> _sync;
-    private readonly Queue<(RoomRequest Request, ulong Version)> _unreplicated = [];
+    private readonly UnacknowledgedWrites _unacknowledged;
+    private readonly RoomLoading _loading;
     private MonotonicTime? _sweepAt;
-    private bool _isSynced;
-    private bool _isLoaded;
 
     /// <param name="utcNow">Returns the wall clock in UTC ticks.</param>
     /// <param name="isOccupied">Whether this node lists any presence in the topic, visible or not.</param>
@@ -43,7 +37,12 @@ internal sealed class RoomStatesPart
             pages,
             (room, value) => Encoding.UTF8.GetByteCount(room) + value.EncodedBytes,
             page => new TableMessage.RoomPage(page)
-        );
+        )
+        {
+            IsComplete = false,
+        };
+        _unacknowledged = new UnacknowledgedWrites(_sync.IsAcknowledgedOrOverdue);
+        _loading = new RoomLoading(_sync);
     }
 
     /// <inheritdoc cref="RoomTable.Bytes"/>
@@ -52,18 +51,9 @@ internal sealed class RoomStatesPart
     public void Receive(object message, IPartContext context)
     {
         Handle(message, context);
+        _loading.Observe(message, context);
         _sync.SendChanges(context);
-        while (
-            _unreplicated.TryPeek(out var oldest)
-            && (_sync.IsAcknowledgedOrOverdue(oldest.Version) || _unreplicated.Count > UnreplicatedMax)
-        )
-            _unreplicated.Dequeue().Request.OnReplicated();
-
-        if (!_isLoaded && _isSynced && (_sync.HasNeighborsTables || message is LoadOverdue))
-        {
-            _isLoaded = true;
-            context.Execute(new RoomsLoaded());
-        }
+        _unacknowledged.Observe(message, context);
     }
 
     private static TimeSpan SweepIntervalOf(RoomValue value) => value.IdleTimeout / SweepsPerTimeout;
@@ -85,12 +75,8 @@ internal sealed class RoomStatesPart
             case SweepDue(var at) when at == _sweepAt:
                 Sweep(context);
                 break;
-            case GossipEffect.BecameSynced:
-                _isSynced = true;
-                context.Schedule(new LoadOverdue(), LoadTimeout);
-                break;
             case MembershipEffect.NodeUp(var record) when !record.HasRooms:
-            case SweepDue or LoadOverdue:
+            case SweepDue or GossipEffect.BecameSynced or RoomLoading.PeriodEnded or UnacknowledgedWrites.Overdue:
                 break;
             default:
                 _sync.Receive(message, context);
@@ -101,7 +87,7 @@ internal sealed class RoomStatesPart
     private void Decide(RoomRequest request, IPartContext context)
     {
         var current = _table[request.Room];
-        var stamp = current.NextStamp(_utcNow());
+        var stamp = current.NextStamp(current == RoomValue.None ? Math.Max(_utcNow(), _table.ForgottenAt + 1) : _utcNow());
         var next = new RoomValue(ClosedAt: stamp, stamp, request.IdleTimeout, []);
         if (request.Write is { } write)
         {
@@ -111,18 +97,19 @@ internal sealed class RoomStatesPart
                 return;
             }
 
-            var fields = write.Fields.Select(each => new RoomField(each.Name, each.IsChanged ? stamp : current.ClosedAt + 1, each.Json));
+            var fields = write.Fields.Select(each => new RoomField(each.Name, stamp, each.Json, IsInitial: !each.IsChanged));
             next = next with { ClosedAt = current.ClosedAt, Fields = write.Fields.IsEmpty ? current.Fields : [.. fields] };
         }
 
-        if (!TryMerge(request.Room, next, source: 0, context))
+        // A close can only lack memory if the room has no state to discard.
+        if (!TryMerge(request.Room, next, source: 0, context) && request.Write is not null)
         {
             request.OnDecided(RoomOutcome.Full);
             return;
         }
 
         request.OnDecided(RoomOutcome.Applied);
-        _unreplicated.Enqueue((request, _table.Rows.Version));
+        _unacknowledged.Add(_table.Rows.Version, request.OnReplicated, context);
     }
 
     private void MergePage(NodeId from, TablePage<string, RoomValue> page, IPartContext context)
@@ -185,15 +172,10 @@ internal sealed class RoomStatesPart
     }
 
     private sealed record SweepDue(MonotonicTime At);
-
-    private sealed record LoadOverdue;
 }
 
 /// <summary>A member has entered the room. A sweep could miss a short visit.</summary>
 internal sealed record RoomVisited(string Room);
-
-/// <summary>The effect that ends a starting node's wait for the states of its neighbors.</summary>
-internal sealed record RoomsLoaded;
 
 /// <summary>The effect that counts a peer's room for which this node has no memory.</summary>
 internal sealed record RoomRejected(NodeId From);

@@ -19,6 +19,9 @@ internal sealed class RoomTable(long bytesMax)
     /// <summary>The estimated memory of all rooms.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The latest stamp of a removed row. Peers may still have that tombstone, so a new room needs a later one.</summary>
+    public long ForgottenAt { get; private set; }
+
     public RoomValue this[string room] => Rows.Find(room)?.Value ?? RoomValue.None;
 
     /// <summary>How long ago the room's value changed on this node. The room must exist.</summary>
@@ -56,6 +59,7 @@ internal sealed class RoomTable(long bytesMax)
                 return false;
 
             Bytes -= SizeOf(row.Key, row.Value);
+            ForgottenAt = Math.Max(ForgottenAt, row.Value.ActiveAt);
             _changedAt.Remove(row.Key);
             context.Execute(new RoomPublished(row.Key, RoomValue.None));
             return true;

@@ -29,16 +29,18 @@ internal sealed record RoomValue(long ClosedAt, long ActiveAt, TimeSpan IdleTime
 
     /// <summary>
     /// A hybrid logical clock (Kulkarni et al., 2014) in UTC ticks. Deviation: each room has its own, so a node with a wrong clock affects
-    /// only the rooms that it writes. It skips one value, which is for the fields that a write adds without changing them.
+    /// only the rooms that it writes, and those that open after one of these has ended.
     /// </summary>
-    public long NextStamp(long utcNow) => Math.Min(Math.Max(utcNow, ActiveAt + 2), UtcTicks.Max);
+    public long NextStamp(long utcNow) => Math.Min(Math.Max(utcNow, ActiveAt + 1), UtcTicks.Max);
 
     public static RoomValue Merge(RoomValue one, RoomValue other)
     {
         var order = (one.ActiveAt, one.HasEnded, one.IdleTimeout).CompareTo((other.ActiveAt, other.HasEnded, other.IdleTimeout));
         var later = order >= 0 ? one : other;
         var closedAt = Math.Max(one.ClosedAt, other.ClosedAt);
-        return later with { ClosedAt = closedAt, Fields = later.HasEnded ? [] : MergeFields(one.Fields, other.Fields, closedAt) };
+        return later with { ClosedAt = closedAt, Fields = later.HasEnded ? [] : MergeFields(SinceClose(one), SinceClose(other)) };
+
+        ImmutableArray<RoomField> SinceClose(RoomValue value) => value.Fields.RemoveAll(each => each.Stamp <= closedAt);
     }
 
     public bool HasSameFields(RoomValue other) => Fields == other.Fields || Fields.AsSpan().SequenceEqual(other.Fields.AsSpan());
@@ -52,7 +54,7 @@ internal sealed record RoomValue(long ClosedAt, long ActiveAt, TimeSpan IdleTime
 
     public override string ToString() => $"closed {ClosedAt}, active {ActiveAt}: {string.Join(' ', Fields)}";
 
-    private static ImmutableArray<RoomField> MergeFields(ImmutableArray<RoomField> one, ImmutableArray<RoomField> other, long closedAt)
+    private static ImmutableArray<RoomField> MergeFields(ImmutableArray<RoomField> one, ImmutableArray<RoomField> other)
     {
         var merged = new List<RoomField>(Math.Max(one.Length, other.Length));
         for (var (i, j) = (0, 0); i < one.Length || j < other.Length; )
@@ -61,12 +63,11 @@ internal sealed record RoomValue(long ClosedAt, long ActiveAt, TimeSpan IdleTime
                 i == one.Length ? 1
                 : j == other.Length ? -1
                 : string.CompareOrdinal(one[i].Name, other[j].Name);
-            var next =
+            merged.Add(
                 order < 0 ? one[i++]
                 : order > 0 ? other[j++]
-                : RoomField.Later(one[i++], other[j++]);
-            if (next.Stamp > closedAt)
-                merged.Add(next);
+                : RoomField.Merge(one[i++], other[j++])
+            );
         }
 
         // A row must fit into a message. Each write is within the limit of a meta, so only a dozen concurrent ones can exceed that.

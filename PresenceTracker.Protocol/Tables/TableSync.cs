@@ -73,6 +73,7 @@ internal sealed class TableSync<TKey, TValue>(
             case TableMessageReceived(var from, TableMessage.PageAck(var number)) when Find(from) is { } peer && peer.Awaits(number):
                 var isLast = peer.Page!.IsLast;
                 (peer.Acknowledged, peer.Page) = (peer.PageVersion, null);
+                peer.HasAcknowledged = true;
                 peer.HasWholeTable |= isLast;
                 var hadDetour = peer.Retries >= RetriesBeforeDetour;
                 peer.Retries = 0;
@@ -130,7 +131,9 @@ internal sealed class TableSync<TKey, TValue>(
         }
     }
 
-    private bool IsDue(Peer peer) => peer.Page is null && ((IsComplete && !peer.HasWholeTable) || peer.Acknowledged < table.Version);
+    // An incomplete table sends a first page too, even an empty one, because it makes the peer resend its own: see Accept.
+    private bool IsDue(Peer peer) =>
+        peer.Page is null && (!peer.HasAcknowledged || (IsComplete && !peer.HasWholeTable) || peer.Acknowledged < table.Version);
 
     private (TablePage<TKey, TValue> Page, ulong Version) NextPage(Peer peer)
     {
@@ -234,6 +237,8 @@ internal sealed class TableSync<TKey, TValue>(
         public ulong PageVersion { get; set; }
 
         public int Retries { get; set; }
+
+        public bool HasAcknowledged { get; set; }
 
         /// <summary>Whether the peer has acknowledged a last page. Until then it gets a page even if the table is empty.</summary>
         public bool HasWholeTable { get; set; }

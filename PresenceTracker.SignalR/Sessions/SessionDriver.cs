@@ -204,7 +204,7 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
             list = prepare.List is null ? null : await prepare.List.Open(attempt, token).ConfigureAwait(false);
             messages = prepare.Messages is null ? null : await prepare.Messages.Open(attempt, token).ConfigureAwait(false);
             var result = attempt.Call is RequestCall { Read: { } read } ? await read(token).ConfigureAwait(false) : attempt.Answer.Result;
-            if (attempt.Change is { Write: PresenceWrite.Track, Next.Room: { } room })
+            if (attempt is { NeedsAdmission: true, Change.Next.Room: { } room })
                 seat = await room.AdmitAsync(session, attempt, list, token).ConfigureAwait(false);
             var admitting = attempt.NeedsAdmission ? session.Registry.Connections.AdmitAsync(session, attempt, token) : default;
             return new(list, messages, await session.Waits.On(admitting).ConfigureAwait(false), result) { Seat = seat };

@@ -10,7 +10,7 @@ internal sealed class History
     private readonly List<LeaseWrite> _writes = [];
     private readonly List<WatchSession> _sessions = [];
     private readonly List<ListRead> _lists = [];
-    private readonly Dictionary<(string Ref, int Node), SeenHolder> _seenHolders = [];
+    private readonly SortedDictionary<(string Ref, int Node), SeenHolder> _seenHolders = [];
     private readonly List<Disturbance> _disturbances = [];
     private readonly List<Refusal> _refusals = [];
     private readonly List<string> _errors = [];

@@ -16,6 +16,9 @@ internal sealed class SimulatedRooms(SimulatedNode node) : SimulatedTable(node, 
 
     public bool IsLoaded { get; private set; }
 
+    /// <summary>The rooms that had a state when the node became ready.</summary>
+    public ImmutableArray<string> LoadedRooms { get; private set; } = [];
+
     public long Bytes => _part.Bytes;
 
     public RoomValue this[string room] => _published.GetValueOrDefault(room, RoomValue.None);
@@ -34,6 +37,7 @@ internal sealed class SimulatedRooms(SimulatedNode node) : SimulatedTable(node, 
         else if (effect is RoomsLoaded)
         {
             IsLoaded = true;
+            LoadedRooms = [.. _published.Where(room => !room.Value.HasEnded).Select(room => room.Key)];
         }
         else
         {

@@ -35,6 +35,9 @@ internal sealed class RoomChange : RoomRequest
         return new(node, room, idleTimeout, new(seen, [.. fields])) { Field = field, Number = number };
     }
 
+    /// <summary>A call that changes no field. It opens a room that has no state.</summary>
+    public static RoomChange Open(SimulatedNode node, string room, TimeSpan idleTimeout) => Set(node, room, idleTimeout, "", 0);
+
     public static RoomChange Close(SimulatedNode node, string room, TimeSpan idleTimeout) => new(node, room, idleTimeout, write: null);
 
     /// <returns>0 for a field that has its initial value.</returns>

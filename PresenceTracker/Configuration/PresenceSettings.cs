@@ -91,7 +91,7 @@ internal sealed partial class PresenceSettings
         MetaBytesMax = reader.Bytes("limits.meta", 2, WireLimits.MetaBytesMax);
         PresencesMax = reader.Integer("limits.presences", 0, int.MaxValue);
         BansBytesMax = reader.Bytes("limits.bans-size", 16 * 1024, 1024 * 1024 * 1024);
-        RoomsBytesMax = reader.Bytes("limits.rooms-size", 16 * 1024, 1024 * 1024 * 1024);
+        RoomsBytesMax = reader.BytesOrAuto("limits.rooms-size", 16 << 10, 1 << 30) ?? Math.Min(64 << 20, MemoryBudget.Fit(128 << 20));
 
         MessageBytesMax = reader.Bytes("messages.size", 1024, WireLimits.TopicMessageBytesMax);
         MessageSendQueueBytesMax = reader.BytesOrAuto("messages.send-queue", 8 << 20, 1 << 30)

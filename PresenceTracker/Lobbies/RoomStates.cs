@@ -87,15 +87,18 @@ internal sealed class RoomStates(INodeContext node, PresenceSettings settings, F
     private RoomWrite WriteOf(RoomValue basis, Func<RoomValue, (Meta Before, Meta After)> update)
     {
         var (before, after) = update(basis);
-        var bytes = after.Utf8.Length;
-        return bytes <= settings.MetaBytesMax
-            ? new(basis, RoomJson.Compare(before, after))
-            : throw new LimitExceededException(
-                "room state",
-                $"{bytes} bytes",
-                $"at most {settings.MetaBytesMax} bytes",
-                "presence.limits.meta"
-            );
+        var (fields, bytes, bytesMax) = (RoomJson.Compare(before, after), after.Utf8.Length, settings.MetaBytesMax);
+
+        // Concurrent writes can merge to a state over the limit, which must not freeze the room. No single field is ever over it.
+        var merged = before.Utf8.Length;
+        var isTolerated =
+            !basis.HasEnded
+            && merged > bytesMax
+            && bytes <= Math.Max(merged, 2 * bytesMax)
+            && fields.All(each => each.Json.Length <= bytesMax);
+        return bytes <= bytesMax || isTolerated
+            ? new(basis, fields)
+            : throw new LimitExceededException("room state", $"{bytes} bytes", $"at most {bytesMax} bytes", "presence.limits.meta");
     }
 
     private async Task EnterAsync(string room, SemaphoreSlim roomLock, CancellationToken token)

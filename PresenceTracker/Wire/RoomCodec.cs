@@ -46,6 +46,7 @@ internal static class RoomCodec
                     Name = each.Name,
                     Stamp = (ulong)each.Stamp,
                     Json = UnsafeByteOperations.UnsafeWrap(each.Json.AsMemory()),
+                    Initial = each.IsInitial,
                 }),
             },
         };
@@ -90,7 +91,8 @@ internal static class RoomCodec
             ? new(
                 fields.Text(Schema.RoomField.NameFieldNumber, WireLimits.MetaBytesMax, "the name of a field"),
                 TableCodec.DecodeTime(fields, Schema.RoomField.StampFieldNumber),
-                [.. json]
+                [.. json],
+                fields.Flag(Schema.RoomField.InitialFieldNumber)
             )
             : throw new WireFormatException("a field of a room is not JSON");
     }

@@ -60,12 +60,17 @@ public sealed class PokerHub(HubRooms<Voter, Table> rooms) : Hub
 
     public Task Leave() => rooms.LeaveAsync(Context, Me.Room);
 
-    public Task Vote(string card)
+    public async Task Vote(string card)
     {
-        var (me, table) = (Me, rooms.FindState(Me.Room) ?? new Table());
-        return !Cards.Contains(card) ? throw new HubException("That card is not in the deck.")
-            : table.IsRevealed ? throw new HubException("The votes are revealed. Start a new round.")
-            : rooms.UpdateAsync(Context, me.Room, me.Meta with { Vote = card, Round = table.Round });
+        if (!Cards.Contains(card))
+            throw new HubException("That card is not in the deck.");
+
+        var me = Me;
+        var table = await rooms.FindStateAsync(me.Room) ?? new Table();
+        if (table.IsRevealed)
+            throw new HubException("The votes are revealed. Start a new round.");
+
+        await rooms.UpdateAsync(Context, me.Room, me.Meta with { Vote = card, Round = table.Round });
     }
 
     public Task Reveal() => rooms.UpdateStateAsync(Me.Room, table => table with { IsRevealed = true });

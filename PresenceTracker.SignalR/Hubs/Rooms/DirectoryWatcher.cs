@@ -14,34 +14,32 @@ internal sealed class DirectoryWatcher(
     Func<HubRecipient, DirectoryEntry[], Task> callback
 ) : ITopicFollower
 {
-    private readonly Channel<bool> _signals = Channel.CreateBounded<bool>(1);
+    private readonly Channel<DirectoryEntry[]> _checked = Channel.CreateBounded<DirectoryEntry[]>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest }
+    );
     private readonly TaskCompletionSource _firstCall = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // What the last list was filtered by. It is null at first, so that the next check corrects a list that was newer than the shared one.
+    // What the last list was filtered by. It is null at first, because the first list is not that of a check.
     private volatile HiddenKeys? _checkedWith;
 
     /// <summary>Completes when the first list has been sent, or the watcher has ended.</summary>
     public Task FirstCall => _firstCall.Task;
 
-    public void Start()
-    {
-        directory.Add(this);
-        session.Registry.Background.Observe(nameof(DirectoryWatcher), Task.Run(RunAsync));
-    }
+    public void Start() => session.Registry.Background.Observe(nameof(DirectoryWatcher), Task.Run(RunAsync));
 
-    /// <param name="hasChanged">Whether the list without hidden keys has changed.</param>
+    /// <param name="rooms">The list without hidden keys, which all such watchers share.</param>
+    /// <param name="hasChanged">Whether it differs from that of the previous check.</param>
     /// <param name="mayHaveChanged">Whether any presence or state has changed.</param>
-    public void OnChecked(bool hasChanged, bool mayHaveChanged)
+    public void OnChecked(DirectoryEntry[] rooms, bool hasChanged, bool mayHaveChanged)
     {
         var hidden = session.HiddenKeys.Current;
         if (hasChanged || hidden != _checkedWith || (mayHaveChanged && !hidden.IsEmpty))
-            _signals.Writer.TryWrite(true);
+            _checked.Writer.TryWrite(rooms);
     }
 
     public Task EndAsync()
     {
-        directory.Remove(this);
-        _signals.Writer.TryComplete();
+        _checked.Writer.TryComplete();
         _firstCall.TrySetResult();
         _ = runner.EndAsync();
         return Task.CompletedTask;
@@ -49,14 +47,24 @@ internal sealed class DirectoryWatcher(
 
     private async Task RunAsync()
     {
+        // In this order, so that no check is older than the first list.
         var reported = directory.List(session.HiddenKeys.Current);
-        await ReportAsync(reported).ConfigureAwait(false);
-        _firstCall.TrySetResult();
-        await foreach (var _ in _signals.Reader.ReadAllAsync().ConfigureAwait(false))
+        directory.Add(this);
+        try
         {
-            var rooms = directory.ListAsChecked(_checkedWith = session.HiddenKeys.Current);
-            if (!DirectoryEntry.AreSame(reported, rooms))
-                await ReportAsync(reported = rooms).ConfigureAwait(false);
+            await ReportAsync(reported).ConfigureAwait(false);
+            _firstCall.TrySetResult();
+            await foreach (var shared in _checked.Reader.ReadAllAsync().ConfigureAwait(false))
+            {
+                var hidden = _checkedWith = session.HiddenKeys.Current;
+                var rooms = hidden.IsEmpty ? shared : directory.List(hidden);
+                if (!DirectoryEntry.AreSame(reported, rooms))
+                    await ReportAsync(reported = rooms).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            directory.Remove(this);
         }
     }
 

@@ -22,11 +22,14 @@ public sealed class HubRooms<TMeta, TState> : HubRooms<TMeta>
     internal HubRooms(HubPresence presence, RoomRegistry<TMeta> rooms, RoomSerializer<TState> serializer, RoomStateReader<TState> states)
         : base(presence, rooms) => (_serializer, _states) = (serializer, states);
 
-    /// <summary>Returns a room's state from this server's memory. The object is shared, so do not change it.</summary>
+    /// <summary>
+    /// Returns a room's state from this server's memory. It waits only while the node starts. The object is shared, so do not change it.
+    /// </summary>
     /// <returns>Null if the state was never updated, or the room has ended.</returns>
-    public TState? FindState(string room)
+    public async Task<TState?> FindStateAsync(string room, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(room);
+        await Rooms.Tracker.Ready.WaitAsync(cancellationToken).ConfigureAwait(false);
         var value = Rooms.StateOf(Rooms.TopicOf(room));
         return value.HasEnded ? null : _states.Read(value);
     }
@@ -66,6 +69,7 @@ public sealed class HubRooms<TMeta, TState> : HubRooms<TMeta>
         });
     }
 
-    /// <summary>Returns the rooms that have a member or a state, ordered by name. It checks no access and hides no blocked user.</summary>
-    public new IReadOnlyList<RoomInfo<TState>> ListRooms() => _states.ToInfos(Rooms.Directory.List(HiddenKeys.None));
+    /// <inheritdoc cref="HubRooms{TMeta}.ListRoomsAsync"/>
+    public new async Task<IReadOnlyList<RoomInfo<TState>>> ListRoomsAsync(CancellationToken cancellationToken = default) =>
+        _states.ToInfos(await ReadDirectoryAsync(cancellationToken).ConfigureAwait(false));
 }

@@ -95,8 +95,12 @@ public class HubRooms<TMeta>
             ForPlayerAsync(room, () => ClientOf(connection).ListAsync(room))
         );
 
-    /// <summary>Returns the rooms that have a member or a state, ordered by name. It checks no access and hides no blocked user.</summary>
-    public IReadOnlyList<RoomInfo> ListRooms() => DirectoryEntry.ToInfos(Rooms.Directory.List(HiddenKeys.None));
+    /// <summary>
+    /// Returns the rooms that have a member or a state, ordered by name. It waits only while the node starts. It checks no access and hides
+    /// no blocked user.
+    /// </summary>
+    public async Task<IReadOnlyList<RoomInfo>> ListRoomsAsync(CancellationToken cancellationToken = default) =>
+        DirectoryEntry.ToInfos(await ReadDirectoryAsync(cancellationToken).ConfigureAwait(false));
 
     /// <summary>
     /// Runs the <c>OnRoomsChanged</c> callback for the caller now, and whenever the list of rooms has changed, until the connection ends or
@@ -152,6 +156,12 @@ public class HubRooms<TMeta>
                 await Rooms.Tracker.RoomStates.CloseAsync(topic, idleTimeout, CancellationToken.None).ConfigureAwait(false);
             return removal;
         });
+
+    private protected async Task<DirectoryEntry[]> ReadDirectoryAsync(CancellationToken token)
+    {
+        await Rooms.Tracker.Ready.WaitAsync(token).ConfigureAwait(false);
+        return Rooms.Directory.List(HiddenKeys.None);
+    }
 
     /// <summary>
     /// Runs a call that needs no connection, and throws its rejection as a <see cref="HubException"/> for a hub's client.

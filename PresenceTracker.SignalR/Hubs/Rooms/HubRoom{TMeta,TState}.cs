@@ -16,6 +16,9 @@ public sealed class HubRoom<TMeta, TState> : HubRoom<TMeta>
     /// <summary>The room's state, which has its default values until it is updated. The recipients share it, so do not change it.</summary>
     public TState State => _states.Read(View.State);
 
+    /// <summary>The <see cref="State"/> of this client's previous call, to find out what has changed. Null in a first call.</summary>
+    public TState? PreviousState => View.PreviousState is { } previous ? _states.Read(previous) : null;
+
     /// <summary>Whether <see cref="State"/> has changed since the previous call. True in a first call.</summary>
-    public bool HasNewState => View.HasNewState;
+    public bool HasNewState => View.PreviousState?.HasSameFields(View.State) != true;
 }

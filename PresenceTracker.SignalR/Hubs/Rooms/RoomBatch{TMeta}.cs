@@ -63,7 +63,7 @@ internal sealed class RoomBatch<TMeta>(MemberList<TMeta> room, TopicView before,
             Changed = [.. changed],
             Left = hasReentry ? [] : [.. left],
         };
-        return hasReentry ? [new(room, before) { Left = [.. left], IsBeforeLeaves = true }, last] : [last];
+        return hasReentry ? [new(room, before) { Left = [.. left], Omitted = [.. left] }, last] : [last];
     }
 }
 
@@ -72,8 +72,8 @@ internal sealed class MemberChanges<TMeta>(MemberList<TMeta> room, TopicView top
 {
     public TopicView Topic => topic;
 
-    /// <summary>Whether <see cref="Topic"/> still has the members of <see cref="Left"/>.</summary>
-    public bool IsBeforeLeaves { get; init; }
+    /// <summary>Members of <see cref="Topic"/> that are not in <see cref="Members"/>.</summary>
+    public RoomMember<TMeta>[] Omitted { get; init; } = [];
 
     public RoomMember<TMeta>[] Joined { get; init; } = [];
 
@@ -82,7 +82,8 @@ internal sealed class MemberChanges<TMeta>(MemberList<TMeta> room, TopicView top
     public RoomMember<TMeta>[] Left { get; init; } = [];
 
     public RoomMember<TMeta>[] Members =>
-        field ??= IsBeforeLeaves
-            ? [.. room.MembersOf(topic).ExceptBy(Left.Select(gone => gone.Id), member => member.Id)]
-            : room.MembersOf(topic);
+        field ??=
+            Omitted.Length > 0
+                ? [.. room.MembersOf(topic).ExceptBy(Omitted.Select(gone => gone.Id), member => member.Id)]
+                : room.MembersOf(topic);
 }

@@ -46,9 +46,6 @@ internal sealed class RoomDirectory(Tracker tracker, HubRoomOptions options, boo
         return listed;
     }
 
-    /// <summary>Like <see cref="List"/>, but up to a second old. All watchers without hidden keys share it.</summary>
-    public DirectoryEntry[] ListAsChecked(HiddenKeys hidden) => hidden.IsEmpty && _latest is { } latest ? latest.Rooms : List(hidden);
-
     public void Add(DirectoryWatcher watcher)
     {
         lock (_gate)
@@ -91,7 +88,7 @@ internal sealed class RoomDirectory(Tracker tracker, HubRoomOptions options, boo
             var rooms = List(HiddenKeys.None);
             var hasChanged = previous is null || !DirectoryEntry.AreSame(previous, rooms);
             foreach (var watcher in watchers)
-                watcher.OnChecked(hasChanged, mayHaveChanged: rooms != previous);
+                watcher.OnChecked(rooms, hasChanged, mayHaveChanged: rooms != previous);
             previous = rooms;
         }
     }

@@ -127,16 +127,17 @@ internal sealed class RoomRegistry<TMeta> : IRoomRules
             ? TimeSpan.Zero
             : null;
 
+    // An invisible member has no seat, so it needs none to resume, and needs one to turn visible.
     public async ValueTask<IDisposable?> AdmitAsync(
         ClientSession session,
         Attempt attempt,
         ITopicFollower? opened,
         CancellationToken token
     ) =>
-        Kind.Admit is null || attempt.Change.Next!.IsUnlisted
+        Kind.Admit is null || attempt.Change.Next!.IsUnlisted || (attempt.Answer.IsInvisible && attempt.Call is not EnterRoomCall)
             ? null
             : await new RoomAdmission<TMeta>(this, MembershipOf(attempt, opened), session.Registry.Time)
-                .RunAsync(attempt.Answer.Meta, token)
+                .RunAsync(attempt, token)
                 .ConfigureAwait(false);
 
     public RoomPlace OnWriting(Attempt attempt) =>

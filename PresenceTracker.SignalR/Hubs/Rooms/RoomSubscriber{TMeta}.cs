@@ -39,7 +39,7 @@ internal sealed class RoomSubscriber<TMeta>(TopicFeed feed, HubClient client, Ro
         await WaitForMemoryAsync((long)topic.MetaCount * BytesPerMember).ConfigureAwait(false);
         (_current, _reported) = (topic, (topic, Hidden, rooms.StateOf(Feed.Topic), membership.Returns));
         var view = new RoomView<TMeta>(membership, new(membership.Room, topic), Hidden, _reported.State);
-        await CallAsync(view with { IsFirstCall = true, HasNewState = true }).ConfigureAwait(false);
+        await CallAsync(view with { IsFirstCall = true }).ConfigureAwait(false);
     }
 
     protected override Task OnWokenAsync() => ReportCurrentAsync(batch: null);
@@ -70,8 +70,8 @@ internal sealed class RoomSubscriber<TMeta>(TopicFeed feed, HubClient client, Ro
         var hasNewState = !_reported.State.HasSameFields(state);
         foreach (var changes in steps.Length == 0 && hasNewState ? [new(membership.Room, _current)] : steps)
         {
-            await CallAsync(new(membership, changes, Hidden, _reported.State) { HasNewState = hasNewState }).ConfigureAwait(false);
-            hasNewState = false;
+            await CallAsync(new(membership, changes, Hidden, _reported.State) { PreviousState = state }).ConfigureAwait(false);
+            state = _reported.State;
         }
     }
 

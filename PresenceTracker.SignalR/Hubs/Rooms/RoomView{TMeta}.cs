@@ -12,7 +12,8 @@ internal readonly record struct RoomView<TMeta>(
 {
     public bool IsFirstCall { get; init; }
 
-    public bool HasNewState { get; init; }
+    /// <summary>The state of the previous call; null in a first call.</summary>
+    public RoomValue? PreviousState { get; init; }
 
     /// <summary>Set for the admission rule, whose caller is not a member yet.</summary>
     public RoomMember<TMeta>? Newcomer { get; init; }

@@ -12,7 +12,7 @@ internal interface IRoomRules
     /// <returns>Null for the configured leave grace.</returns>
     TimeSpan? LeaveGraceOf(ClientSession session, SubscriptionSpec spec);
 
-    /// <summary>Runs the room's admission rule for an attempt that tracks a presence.</summary>
+    /// <summary>Runs the room's admission rule for an attempt that tracks a presence, or makes it visible.</summary>
     /// <param name="opened">The list feed that the attempt has opened, if any.</param>
     /// <returns>Keeps other newcomers waiting until it is disposed; null if the room has no rule.</returns>
     /// <exception cref="PresenceException">The rule has rejected the attempt.</exception>

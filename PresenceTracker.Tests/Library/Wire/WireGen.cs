@@ -295,7 +295,9 @@ internal static class WireGen
         from closedAt in Gen.Long[0, UtcTicks.Max - 100]
         from timeout in Gen.Long[RoomValue.IdleTimeoutMin.Ticks, RoomValue.IdleTimeoutMax.Ticks]
         from values in Gen.Int[0, 4].Select(index => new[] { "", "1", "null", "\"é\"", """{"a":[1]}""" }[index]).Array[0, 8]
-        let fields = values.Select((json, index) => new RoomField($"f{index}", closedAt + 1 + index, [.. Encoding.UTF8.GetBytes(json)]))
+        let fields = values.Select(
+            (json, index) => new RoomField($"f{index}", closedAt + 1 + index, [.. Encoding.UTF8.GetBytes(json)], index % 2 == 1)
+        )
         select KeyValuePair.Create(room, new RoomValue(closedAt, closedAt + 100, new TimeSpan(timeout), [.. fields]));
 
     private static readonly Gen<ClaimEnvelope> Claims =

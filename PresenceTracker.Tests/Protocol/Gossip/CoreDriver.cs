@@ -124,5 +124,5 @@ internal static class EffectExtensions
         [.. effects.OfType<GossipEffect.ReportViolation>().Select(report => report.Violation)];
 
     public static List<GossipEffect.BecameSynced> SyncedEffects(this IEnumerable<GossipEffect> effects) =>
-        [.. effects.OfType<GossipEffect.BecameSynced>()];
+        [.. effects.OfType<GossipEffect.BecameSynced>().Select(synced => new GossipEffect.BecameSynced(synced.Alone))];
 }

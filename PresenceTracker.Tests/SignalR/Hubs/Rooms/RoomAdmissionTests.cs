@@ -54,6 +54,56 @@ public sealed class RoomAdmissionTests : TablesTest
     }
 
     [Fact]
+    public async Task A_member_who_enters_again_cannot_take_a_name_in_use_but_keeps_her_seat_in_a_full_room()
+    {
+        var servers = await StartServersAsync(2);
+        var ann = await EnterAsync(servers[0], "Ann");
+        await EnterAsync(servers[1], "Bob");
+        var otherTab = await ConnectAsync(servers[1], "ann");
+
+        foreach (var tab in new[] { ann, otherTab })
+            Assert.EndsWith("That name is taken.", await ResultAsync(tab.FailsAsync("Enter", Lobby, "Bob")), StringComparison.Ordinal);
+        await Time.RunAsync(ann.CallAsync("Enter", Lobby, "Annie"));
+        Assert.Equal("Annie,Bob", NamesIn(servers[0]));
+
+        await UpdateAsync(servers[0], table => table with { Seats = 0 });
+        await Time.RunAsync(otherTab.CallAsync("Enter", Lobby, "Anna"));
+        Assert.Equal("Anna,Bob", NamesIn(servers[1]));
+    }
+
+    [Fact]
+    public async Task An_invisible_user_takes_no_seat_and_needs_one_to_turn_visible()
+    {
+        var servers = await StartServersAsync(2);
+        Privacy.Invisible = "eve";
+        var eve = await EnterAsync(servers[0], "Eve");
+        await EnterAsync(servers[1], "Ann");
+        await EnterAsync(servers[1], "Bob");
+
+        Privacy.Invisible = null;
+        await Time.RunAsync(servers[0].Tracker.ReauthorizeAsync("eve"));
+        await Time.AdvanceAsync(Seconds(1));
+
+        Assert.Equal("Ann,Bob", NamesIn(servers[0]));
+        Assert.Equal("removed from lobby: The table is full.", await LastEventAsync(eve));
+    }
+
+    [Fact]
+    public async Task An_invisible_user_turns_visible_if_a_seat_is_free()
+    {
+        var servers = await StartServersAsync(2);
+        Privacy.Invisible = "eve";
+        await EnterAsync(servers[0], "Eve");
+        await EnterAsync(servers[1], "Ann");
+
+        Privacy.Invisible = null;
+        await Time.RunAsync(servers[0].Tracker.ReauthorizeAsync("eve"));
+        await Time.AdvanceAsync(Seconds(1));
+
+        Assert.Equal("Ann,Eve", NamesIn(servers[1]));
+    }
+
+    [Fact]
     public async Task A_silent_server_delays_one_entry_by_a_second_at_most()
     {
         var servers = await StartServersAsync(3);

@@ -29,7 +29,60 @@ public sealed class RoomModerationTests : TablesTest
         await UpdateAsync(servers[1], table => table with { Seats = 3 });
         await Time.AdvanceAsync(Seconds(3));
         await Time.RunAsync(watcher.HasReceivedNothingAsync());
-        Assert.Equal([new("attic", 0, new(Seats: 8)), new("lobby", 1, new(Seats: 3))], RoomsOf(servers[0]).ListRooms());
+        Assert.Equal([new("attic", 0, new(Seats: 8)), new("lobby", 1, new(Seats: 3))], await RoomsOf(servers[0]).ListRoomsAsync());
+    }
+
+    [Fact]
+    public async Task The_list_of_rooms_counts_no_invisible_user_and_no_user_who_is_hidden_from_its_client()
+    {
+        var servers = await StartServersAsync(2);
+        (Privacy.Invisible, Privacy.HiddenFromBob) = ("eve", ["ann"]);
+        var (bob, cat) = (await ConnectAsync(servers[0], "bob"), await ConnectAsync(servers[0], "cat"));
+        await Time.RunAsync(Task.WhenAll(bob.CallAsync("WatchRooms"), cat.CallAsync("WatchRooms")));
+        await bob.ReceivesAsync("rooms ");
+
+        await EnterAsync(servers[1], "Eve");
+        await EnterAsync(servers[1], "Ann");
+        await Time.AdvanceAsync(Seconds(2));
+        Assert.Equal((null, "rooms lobby:1/2"), (await LastEventAsync(bob), await LastEventAsync(cat)));
+
+        await EnterAsync(servers[1], "Dan");
+        await Time.AdvanceAsync(Seconds(2));
+        Assert.Equal(("rooms lobby:1/2", "rooms lobby:2/2"), (await LastEventAsync(bob), await LastEventAsync(cat)));
+
+        Privacy.HiddenFromBob = ["ann", "dan"];
+        await Time.RunAsync(servers[0].Tracker.ReauthorizeAsync("bob"));
+        await Time.AdvanceAsync(Seconds(2));
+        Assert.Equal("rooms ", await LastEventAsync(bob));
+    }
+
+    [Fact]
+    public async Task A_slow_watcher_ends_with_the_current_list_after_a_change_that_was_undone_within_a_second()
+    {
+        var (isBlocked, released) = (false, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        Configure = options =>
+            options.OnRoomsChanged = async (client, rooms) =>
+            {
+                isBlocked = rooms is [{ Count: 1 }];
+                await (isBlocked ? released.Task : Task.CompletedTask);
+                await client.SendAsync("said", $"{rooms.Sum(room => room.Count)} members");
+            };
+        var server = (await StartServersAsync(1))[0];
+        var watcher = await ConnectAsync(server, user: null);
+        await Time.RunAsync(watcher.CallAsync("WatchRooms"));
+        await EnterAsync(server, "Ann");
+        await Time.UntilAsync(() => isBlocked);
+        await EnterAsync(server, "Bob");
+        await Time.AdvanceAsync(Seconds(1));
+
+        var cat = await EnterAsync(server, "Cat");
+        Assert.Equal(3, (await RoomsOf(server).ListRoomsAsync()).Single().Count);
+        released.SetResult();
+        await Time.AdvanceAsync(Seconds(0.1));
+        await Time.RunAsync(cat.CallAsync("Leave", Lobby));
+        await Time.AdvanceAsync(Seconds(3));
+
+        Assert.Equal("2 members", await LastEventAsync(watcher));
     }
 
     [Fact]
@@ -92,7 +145,7 @@ public sealed class RoomModerationTests : TablesTest
         await Time.RunAsync(ann.ReceivesAsync("removed from lobby: Game over."));
         var next = await ResultAsync(eve.NextAsync());
         Assert.Equal("removed from lobby: Game over.", next == "lobby -Ann = " ? await ResultAsync(eve.NextAsync()) : next);
-        await Time.UntilAsync(() => servers.All(server => RoomsOf(server).ListRooms().Count == 0));
+        await Time.UntilAsync(() => servers.All(server => Completed(RoomsOf(server).ListRoomsAsync()).Count == 0));
         await Time.RunAsync(eve.CallAsync("Enter", Lobby, "Eve"));
         await eve.ReceivesAsync($"{new Table()}", "lobby first = Eve");
     }

@@ -1,3 +1,5 @@
+using PresenceTracker.Protocol.Rooms;
+
 namespace PresenceTracker.Tests.SignalR.Hubs.Rooms;
 
 [Trait(Suite.Name, Suite.Sampled)]
@@ -7,15 +9,33 @@ public sealed class RoomStateTests : TablesTest
     public async Task A_state_is_set_before_anyone_enters_and_reaches_the_members_on_every_server()
     {
         var servers = await StartServersAsync(2);
-        Assert.Null(RoomsOf(servers[0]).FindState(Lobby));
+        Assert.Null(StateOf(servers[0]));
 
         await UpdateAsync(servers[0], table => table);
-        Assert.Equal(new Table(), RoomsOf(servers[1]).FindState(Lobby));
+        Assert.Equal(new Table(), StateOf(servers[1]));
         var ann = await EnterAsync(servers[1], "Ann");
         await UpdateAsync(servers[0], table => table with { Story = "Lögin" });
 
         await ann.ReceivesAsync($"{new Table(Story: "Lögin")}");
         Assert.Equal("""{"name":"Ann"}""", $"{servers[1].Tracker.List("room:lobby").Single().Meta}");
+    }
+
+    [Fact]
+    public async Task A_callback_gets_the_state_of_its_previous_call()
+    {
+        Configure = options =>
+            options.OnChanged = (client, room) =>
+                client.SendAsync("said", $"{room.PreviousState?.Position} to {room.State.Position}: {room.HasNewState}");
+        var server = (await StartServersAsync(1))[0];
+        await UpdateAsync(server, table => table with { Position = 1 });
+        var ann = await ConnectAsync(server, "ann");
+
+        await Time.RunAsync(ann.CallAsync("Enter", Lobby, "Ann"));
+        await UpdateAsync(server, table => table with { Position = 2 });
+        await UpdateAsync(server, table => table with { Position = 2 });
+        await EnterAsync(server, "Bob");
+
+        await ann.ReceivesAsync(" to 1: True", "1 to 2: True", "2 to 2: False");
     }
 
     [Fact]
@@ -33,7 +53,7 @@ public sealed class RoomStateTests : TablesTest
                 )
             );
 
-            Assert.All(servers, server => Assert.Equal(expected, RoomsOf(server).FindState(room)));
+            Assert.All(servers, server => Assert.Equal(expected, StateOf(server, room)));
         }
     }
 
@@ -55,24 +75,125 @@ public sealed class RoomStateTests : TablesTest
             .InTime();
         await Assert.ThrowsAsync<IOException>(() => rooms.UpdateStateAsync(Lobby, _ => throw new IOException()));
 
-        Assert.Equal(new Table(Position: 50), rooms.FindState(Lobby));
+        Assert.Equal(new Table(Position: 50), await rooms.FindStateAsync(Lobby));
         released.SetResult();
         await slow.InTime();
     }
 
     [Fact]
-    public async Task A_state_survives_when_every_server_is_killed_in_turn()
+    public async Task A_vote_and_a_reveal_at_once_leave_every_screen_with_both()
     {
-        var servers = await StartServersAsync(2);
+        Configure = options =>
+            options.OnChanged = (client, room) => client.SendAsync("said", $"{room.State.Position} {RoomReport.NamesOf(room.Members)}");
+        var servers = await StartServersAsync(3);
+        GuestClient[] clients =
+        [
+            await EnterAsync(servers[0], "Ann"),
+            await EnterAsync(servers[1], "Bob"),
+            await EnterAsync(servers[2], "Cat"),
+        ];
+
+        for (var race = 1; race <= (LongTests.AreOn ? 200 : 6); race++)
+        {
+            // The reveal comes from each server in turn, and every second vote is deferred.
+            if (race % 2 == 0)
+                await Time.RunAsync(clients[0].CallAsync("Rename", Lobby, "undecided"));
+            await Time.RunAsync(
+                Task.WhenAll(clients[0].CallAsync("Rename", Lobby, $"vote{race}"), clients[race % 3].CallAsync("Seek", Lobby, race))
+            );
+            await Time.AdvanceAsync(Seconds(0.3));
+
+            foreach (var client in clients)
+                Assert.Equal($"{race} vote{race},Bob,Cat", await LastEventAsync(client));
+        }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_state_survives_its_creator_and_the_replacement_of_every_server(bool isKilled)
+    {
+        var servers = await StartServersAsync(3);
         await UpdateAsync(servers[0], table => table with { Story = "kept" });
 
         foreach (var server in servers)
         {
-            await KillAsync(server);
+            Servers.Remove(server);
+            await (isKilled ? KillAsync(server) : Time.RunAsync(server.StopAsync()));
             await StartServersAsync(1);
-        }
 
-        Assert.All(Servers, server => Assert.Equal("kept", RoomsOf(server).FindState(Lobby)?.Story));
+            Assert.All(Servers, running => Assert.Equal("kept", StateOf(running)?.Story));
+        }
+    }
+
+    [Fact]
+    public async Task Servers_that_start_together_have_the_states_without_waiting_for_a_timeout()
+    {
+        var first = (await StartServersAsync(1))[0];
+        await UpdateAsync(first, table => table with { Story = "kept" });
+        var began = Time.GetTimestamp();
+
+        var nodes = Enumerable.Range(0, 4).Select(_ => StartNode(options => options.Seeds.Add(first.Tracker.Self.Address))).ToList();
+        var values = await ResultAsync(Task.WhenAll(nodes.Select(StateWhenReadyAsync)));
+
+        Assert.All(values, value => Assert.Equal(first.Tracker.RoomStates["room:lobby"], value));
+        Assert.InRange(Time.GetElapsedTime(began), TimeSpan.Zero, Seconds(4.5));
+
+        static async Task<RoomValue> StateWhenReadyAsync(PresenceNode node)
+        {
+            await node.Tracker.Ready;
+            return node.Tracker.RoomStates["room:lobby"];
+        }
+    }
+
+    [Fact]
+    public async Task A_read_on_a_starting_server_waits_for_the_rooms()
+    {
+        var first = (await StartServersAsync(1))[0];
+        await UpdateAsync(first, table => table with { Story = "kept" });
+        await AddServerAsync(waitsUntilReady: false);
+
+        var (state, rooms) = (RoomsOf(Servers[1]).FindStateAsync(Lobby), RoomsOf(Servers[1]).ListRoomsAsync());
+
+        Assert.Equal(("kept", Lobby), ((await ResultAsync(state))?.Story, (await ResultAsync(rooms)).Single().Name));
+    }
+
+    [Fact]
+    public async Task A_state_that_has_merged_to_a_size_over_the_limit_can_still_be_updated()
+    {
+        var servers = await StartServersAsync(2);
+        var (one, other, text) = (
+            InMemoryTransport.Of(servers[0].Tracker),
+            InMemoryTransport.Of(servers[1].Tracker),
+            new string('x', 3_000)
+        );
+        one.Partition(other);
+        await UpdateAsync(servers[0], table => table with { Story = text });
+        await UpdateAsync(servers[1], table => table with { Notes = text });
+        one.Heal(other);
+        await Time.UntilAsync(() => StateOf(servers[0]) == new Table(Story: text, Notes: text));
+
+        await UpdateAsync(servers[0], table => table with { Position = 100 });
+        await Assert.ThrowsAnyAsync<HubException>(() => UpdateAsync(servers[0], table => table with { Story = text + text, Notes = null }));
+
+        await Time.UntilAsync(() => StateOf(servers[1]) == new Table(Position: 100, Story: text, Notes: text));
+    }
+
+    [Fact]
+    public async Task A_closed_room_can_be_opened_again_on_a_server_that_has_forgotten_the_close_before_another()
+    {
+        Configure = options => options.IdleTimeout = Seconds(8);
+        var first = (await StartServersAsync(1))[0];
+        await Time.RunAsync(RoomsOf(first).CloseAsync(Lobby));
+        await Time.AdvanceAsync(Seconds(5));
+        var second = (await StartServersAsync(1))[1];
+        await Time.UntilAsync(() => first.Tracker.RoomStates.All.IsEmpty);
+        Assert.NotEmpty(second.Tracker.RoomStates.All);
+
+        await UpdateAsync(first, table => table);
+        await Time.AdvanceAsync(Seconds(1));
+
+        Assert.All(Servers, server => Assert.Equal(new Table(), StateOf(server)));
     }
 
     [Fact]
@@ -108,14 +229,10 @@ public sealed class RoomStateTests : TablesTest
         await Time.AdvanceAsync(Seconds(25));
         await Time.RunAsync(viewer.CallAsync("Leave", Lobby));
 
-        Assert.InRange(
-            await Time.UntilAsync(() => servers.All(server => RoomsOf(server).FindState(Lobby) is null)),
-            Seconds(8),
-            Seconds(12)
-        );
+        Assert.InRange(await Time.UntilAsync(() => servers.All(server => StateOf(server) is null)), Seconds(8), Seconds(12));
         await Time.UntilAsync(() => servers.All(server => server.Tracker.RoomStates.All.IsEmpty));
         await UpdateAsync(servers[1], table => table with { Position = 1 });
-        Assert.Equal(new Table(Position: 1), RoomsOf(servers[0]).FindState(Lobby));
+        Assert.Equal(new Table(Position: 1), StateOf(servers[0]));
     }
 
     [Fact]
@@ -131,9 +248,10 @@ public sealed class RoomStateTests : TablesTest
                 await WriteAsync($"{room}", 100);
         });
         await WriteAsync("0", 4_000).InTime();
+        await Time.RunAsync(rooms.CloseAsync("never opened"));
 
         Assert.Matches("room state.*at most 4096 bytes", tooLarge.Message);
         Assert.StartsWith("The server cannot open more rooms", tooMany.Message, StringComparison.Ordinal);
-        Assert.Null(rooms.FindState(Lobby));
+        Assert.Null(await rooms.FindStateAsync(Lobby));
     }
 }

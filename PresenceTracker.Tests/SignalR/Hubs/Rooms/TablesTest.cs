@@ -1,9 +1,10 @@
 using Microsoft.AspNetCore.Builder;
+using PresenceTracker.SignalR.Access;
 using PresenceTracker.Tests.Timeouts;
 
 namespace PresenceTracker.Tests.SignalR.Hubs.Rooms;
 
-public sealed record Table(int Seats = 2, bool IsPaused = false, int Position = 0, string? Story = null);
+public sealed record Table(int Seats = 2, bool IsPaused = false, int Position = 0, string? Story = null, string? Notes = null);
 
 /// <summary>A base for tests of rooms with a state, on servers with default settings and virtual time.</summary>
 public abstract class TablesTest : VirtualNodesTest
@@ -15,9 +16,20 @@ public abstract class TablesTest : VirtualNodesTest
     /// <summary>Applies to the servers that start afterwards.</summary>
     private protected Action<HubRoomOptions<Guest, Table>>? Configure { get; set; }
 
+    private protected PrivacyRules Privacy { get; } = new();
+
     private protected static HubRooms<Guest, Table> RoomsOf(HubApp app) => app.Services.GetRequiredService<HubRooms<Guest, Table>>();
 
     private protected static string NamesIn(HubApp app, string room = Lobby) => RoomReport.NamesOf(RoomsOf(app).List(room));
+
+    private protected static Table? StateOf(HubApp app, string room = Lobby) => Completed(RoomsOf(app).FindStateAsync(room));
+
+    /// <summary>A ready server reads its rooms without waiting.</summary>
+    private protected static T Completed<T>(Task<T> read)
+    {
+        Assert.True(read.IsCompleted);
+        return read.GetAwaiter().GetResult();
+    }
 
     private protected async Task<HubApp[]> StartServersAsync(int count, string hocon = "")
     {
@@ -54,10 +66,30 @@ public abstract class TablesTest : VirtualNodesTest
     private protected Task UpdateAsync(HubApp server, Func<Table, Table> update, string room = Lobby) =>
         Time.RunAsync(RoomsOf(server).UpdateStateAsync(room, update));
 
-    private async Task AddServerAsync(string hocon)
+    /// <summary>Returns the last of the client's unread events.</summary>
+    private protected async Task<string?> LastEventAsync(GuestClient client)
+    {
+        await Time.RunAsync(client.CallAsync("Echo", "end"));
+        string? last = null;
+        for (var next = await client.NextAsync(); next != "end"; next = await client.NextAsync())
+            last = next;
+        return last;
+    }
+
+    private protected async Task AddServerAsync(string hocon = "", bool waitsUntilReady = true)
     {
         var seeds = Servers.ConvertAll(server => server.Tracker.Self.Address);
-        Servers.Add(DisposeAfterTest(await HubApp.StartInMemoryAsync(VirtualAkka.Hocon + hocon, add: Add, map: Map)));
+        Servers.Add(
+            DisposeAfterTest(
+                await HubApp.StartInMemoryAsync(
+                    VirtualAkka.Hocon + hocon,
+                    add: Add,
+                    map: Map,
+                    authorizer: Privacy,
+                    waitsUntilReady: waitsUntilReady
+                )
+            )
+        );
 
         static void Map(WebApplication app)
         {
@@ -88,11 +120,28 @@ public abstract class TablesTest : VirtualNodesTest
         Configure?.Invoke(options);
     }
 
+    private protected sealed class PrivacyRules : StandardPresenceAuthorizer
+    {
+        public string? Invisible { get; set; }
+
+        public string[] HiddenFromBob { get; set; } = [];
+
+        public override ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken token) =>
+            new(key == Invisible);
+
+        public override ValueTask<IReadOnlyCollection<string>> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken token) =>
+            new(caller.UserId == "bob" ? HiddenFromBob : []);
+    }
+
     private sealed class TablesHub(HubRooms<Guest, Table> rooms) : Hub
     {
         public Task Enter(string room, string name) => rooms.EnterAsync(Context, room, new Guest(name));
 
         public Task View(string room, string name) => rooms.EnterUnlistedAsync(Context, room, new Guest(name));
+
+        public Task Rename(string room, string name) => rooms.UpdateAsync(Context, room, new Guest(name));
+
+        public Task Seek(string room, int position) => rooms.UpdateStateAsync(room, table => table with { Position = position });
 
         public Task Leave(string room) => rooms.LeaveAsync(Context, room);
 
