@@ -69,12 +69,10 @@ internal sealed class GuestsHub(HubRooms<Guest> rooms) : Hub
 
     public Task Leave(string room) => rooms.LeaveAsync(Context, room);
 
-    public async Task RenameAndLeave(string room, string name)
+    public async Task LeaveAndEcho(string room, string text)
     {
-        await Rename(room, name);
-        await Task.Yield();
         await Leave(room);
-        await Clients.Caller.SendAsync("said", "left");
+        await Echo(text);
     }
 
     public RoomMember<Guest>? Find(string? room) => room is null ? rooms.Find(Context) : rooms.Find(Context, room);

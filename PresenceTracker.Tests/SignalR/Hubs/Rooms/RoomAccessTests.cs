@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Hubs;
 
@@ -181,13 +182,15 @@ public sealed class RoomAccessTests : GuestsTest
     [Fact]
     public async Task An_application_with_authentication_needs_a_rule_for_anonymous_members()
     {
-        var closed = await StartAsync(add: services => services.AddAuthentication().AddCookie());
+        var log = new RecordingLoggerProvider("PresenceTracker");
+        var closed = await StartAsync(add: services => services.AddSingleton<ILoggerProvider>(log).AddAuthentication().AddCookie());
         var open = await StartAsync(add: services => services.AddPresenceAuthorizer<GuestRules>().AddAuthentication().AddCookie());
 
         var rejected = await (await ConnectAsync(closed, user: null)).FailsAsync("Enter", Lobby, "Guest");
         await (await ConnectAsync(open, user: null)).CallAsync("Enter", Lobby, "Guest");
 
         Assert.Contains("Sign in to use this room.", rejected, StringComparison.Ordinal);
+        Assert.Contains(log.Entries, entry => entry.Text.Contains("override MayJoinAsync", StringComparison.Ordinal));
         await UntilListedAsync(open, "Guest");
     }
 

@@ -108,22 +108,23 @@ public sealed class RoomCallbackTests : GuestsTest
     public async Task No_message_of_a_callback_follows_the_result_of_leaving_with_stateful_reconnect()
     {
         UsesSockets = true;
-        var app = await StartAsync(rooms =>
-            rooms.OnChanged = (client, room) =>
-                room.IsFirstCall || client.UserId != "ann"
-                    ? Task.CompletedTask
-                    : Task.WhenAll(Enumerable.Range(0, 200).Select(_ => client.SendAsync("said", "busy")))
+        var app = await StartAsync(
+            rooms => rooms.OnChanged = SendManyAsync,
+            add: services => services.Configure<HubOptions>(options => options.StatefulReconnectBufferSize = 2_000)
         );
-        var (ann, bob) = (await ConnectAsync(app, "ann", builder => builder.WithStatefulReconnect()), await ConnectAsync(app, "bob"));
+        var ann = await ConnectAsync(app, "ann", builder => builder.WithStatefulReconnect());
+        await ann.CallAsync("Enter", Lobby, "Ann");
 
-        for (var visit = 0; visit < 20; visit++)
-        {
-            await ann.CallAsync("Enter", Lobby, "Ann");
-            await ann.CallAsync("RenameAndLeave", Lobby, $"{visit}");
-            while (await ann.NextAsync() != "left") { }
-            await bob.CallAsync("Echo", "round trip");
-            await ann.HasReceivedNothingAsync();
-        }
+        // The messages exceed the buffer, so their write waits for the client's acknowledgement, which comes once per second.
+        await (await ConnectAsync(app, "bob")).CallAsync("Enter", Lobby, "Bob");
+        await ann.ReceivesAsync("busy");
+        await ann.CallAsync("LeaveAndEcho", Lobby, "left");
+
+        while (await ann.NextAsync() != "left") { }
+        await ann.HasReceivedNothingAsync();
+
+        static Task SendManyAsync(HubRecipient client, HubRoom<Guest> room) =>
+            Task.WhenAll(Enumerable.Range(0, room.IsFirstCall ? 0 : 200).Select(_ => client.SendAsync("said", "busy")));
     }
 
     [Fact]

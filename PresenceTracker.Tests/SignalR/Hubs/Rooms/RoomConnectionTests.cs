@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Hubs.Rooms;
@@ -60,6 +61,27 @@ public sealed class RoomConnectionTests : GuestsTest
             await Expect.UntilAsync(() => MetasOfAnn(app).Order().SequenceEqual(["2", "Last"]), "both updates to be published");
             Assert.Equal("Last", RoomReport.NamesOf(RoomsOf(app).List(Lobby)));
         }
+    }
+
+    [Fact]
+    public async Task Of_two_tabs_that_update_in_turn_on_two_servers_the_later_one_is_shown()
+    {
+        Action<PresenceHubOptions> publishAll = options => options.UpdateInterval = TimeSpan.Zero;
+        var (first, second) = (await StartAsync(configure: publishAll), await StartAsync(configure: publishAll));
+        var tab = await EnterAsync(first, "Ann", "Ann");
+        await UntilListedAsync(second, "Ann");
+        var otherTab = await EnterAsync(second, "Ann", "Ann");
+        var (one, other) = (InMemoryTransport.Of(first.Tracker), InMemoryTransport.Of(second.Tracker));
+
+        // The second server has yet to receive the earlier updates.
+        one.Partition(other);
+        foreach (var name in (string[])["1", "2", "3"])
+            await tab.CallAsync("Rename", Lobby, name);
+        await otherTab.CallAsync("Rename", Lobby, "Last");
+        one.Heal(other);
+
+        await Expect.UntilAsync(() => MetasOfAnn(first).Order().SequenceEqual(["3", "Last"]), "both updates to arrive");
+        Assert.Equal("Last", RoomReport.NamesOf(RoomsOf(first).List(Lobby)));
     }
 
     [Fact]
@@ -131,20 +153,30 @@ public sealed class RoomConnectionTests : GuestsTest
     }
 
     [Fact]
-    public async Task An_update_by_the_tracker_keeps_the_place_and_an_untrack_ends_the_group_at_once()
+    public async Task An_update_by_the_tracker_keeps_the_place()
     {
         var app = await StartAsync();
         var (zoe, ann) = (await EnterAsync(app, "Zoe", "Zoe"), await EnterAsync(app, "Ann", "Zoe,Ann"));
-        var owner = Owner.Connection(zoe.Connection.ConnectionId!);
 
-        await app.Tracker.UpdateAsync(LobbyTopic, "zoe", owner, new Guest("Host"));
+        await app.Tracker.UpdateAsync(LobbyTopic, "zoe", Owner.Connection(zoe.Connection.ConnectionId!), new Guest("Host"));
+
         await ann.ReceivesAsync("lobby ~Host = Host,Ann");
-        await zoe.SeesAsync("Host,Ann");
-        await app.Tracker.UntrackAsync(LobbyTopic, "zoe", owner);
+        Assert.Equal("""{"name":"Ann"}""", $"{app.Tracker.GetByKey(LobbyTopic, "ann").Single().Meta}");
+    }
+
+    [Fact]
+    public async Task An_untrack_by_the_tracker_returns_when_the_member_has_left_the_group()
+    {
+        var app = await StartAsync(
+            add: services => services.AddSingleton(typeof(HubLifetimeManager<>), typeof(SlowGroups<>)),
+            hasBackplane: false
+        );
+        var zoe = await EnterAsync(app, "Zoe", "Zoe");
+
+        await app.Tracker.UntrackAsync(LobbyTopic, "zoe", Owner.Connection(zoe.Connection.ConnectionId!));
         await app.Services.GetRequiredService<IHubContext<GuestsHub>>().Clients.Group(Lobby).SendAsync("said", "secret");
 
         await zoe.HasReceivedNothingAsync();
-        Assert.Equal("""{"name":"Ann"}""", $"{app.Tracker.List(LobbyTopic).Single().Meta}");
     }
 
     [Fact]
@@ -208,5 +240,16 @@ public sealed class RoomConnectionTests : GuestsTest
         await client.CallAsync("Enter", Lobby, "Bob");
         await client.ReceivesAsync("lobby first = Bob");
         return (app, balancer, client);
+    }
+
+    /// <summary>Like a backplane that needs a round trip to remove a connection from a group.</summary>
+    private sealed class SlowGroups<THub>(ILogger<DefaultHubLifetimeManager<THub>> logger) : DefaultHubLifetimeManager<THub>(logger)
+        where THub : Hub
+    {
+        public override async Task RemoveFromGroupAsync(string connectionId, string groupName, CancellationToken cancellationToken)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(50), cancellationToken);
+            await base.RemoveFromGroupAsync(connectionId, groupName, cancellationToken);
+        }
     }
 }

@@ -77,6 +77,14 @@ public sealed class RoomMisuseTests : GuestsTest
     }
 
     [Fact]
+    public async Task The_result_of_a_removal_prints_the_nodes_that_did_not_respond()
+    {
+        var node = (await StartAsync()).Tracker.Self;
+
+        Assert.Contains($"Unanswered = [{node.Address}]", $"{new HoldersResult(1, [node])}", StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_meta_comes_back_as_it_was_given()
     {
         var (app, client) = await StartOtherHubAsync(signalR => signalR.AddPresenceRooms<OtherHub, Dictionary<string, int>>());
