@@ -55,6 +55,22 @@ internal static class ElementPages
         );
     }
 
+    /// <summary>Waits until an element's text ends as given, and its last character is on the screen.</summary>
+    public static async Task ShowsEndOfAsync(this IPage page, string selector, string end)
+    {
+        const string IsInSight = """
+            element => {
+              const [text, range] = [[...element.childNodes].findLast(node => node instanceof Text), new Range()];
+              range.setStart(text, text.data.trimEnd().length - 1);
+              range.setEnd(text, text.data.trimEnd().length);
+              const { x, y, width, height } = range.getBoundingClientRect();
+              return document.elementFromPoint(x + width / 2, y + height / 2) === element;
+            }
+            """;
+        await Assertions.Expect(page.Locator(selector)).ToContainTextAsync(end);
+        Assert.True(await page.Locator(selector).EvaluateAsync<bool>(IsInSight), $"'{end}' is out of sight.");
+    }
+
     public static async Task PassesAxeAsync(this IPage page)
     {
         await ThirdPartyClients.InstalledAsync();

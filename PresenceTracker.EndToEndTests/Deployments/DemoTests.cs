@@ -1,6 +1,4 @@
-using System.Globalization;
 using System.Text.RegularExpressions;
-using System.Threading.Channels;
 
 namespace PresenceTracker.EndToEndTests.Deployments;
 
@@ -66,49 +64,6 @@ public sealed class DemoTests
         demo.InterruptGroup();
         await demo.AssertCleanExitAsync();
         Assert.False(demo.HasGroup(), "something that the demo has started still runs");
-    }
-
-    [Fact]
-    public async Task The_chat_demo_keeps_working_and_reports_the_leave_when_a_server_is_killed()
-    {
-        var http = FreePorts.TakeRange(2);
-        await using var demo = Start("chat", $"{http}", $"{FreePorts.TakeRange(2)}");
-        await demo.PrintsAsync("^A chat on two servers is ready", BuildTimeout);
-        var second = int.Parse((await demo.PrintsAsync(@"^ +kill -9 (\d+)$")).Groups[1].Value, CultureInfo.InvariantCulture);
-        await using var ann = new HubConnectionBuilder().WithUrl($"http://127.0.0.1:{http}/chat").Build();
-        await using var bob = new HubConnectionBuilder().WithUrl($"http://127.0.0.1:{http + 1}/chat").Build();
-        var (messages, bobLeft) = (Channel.CreateUnbounded<string>(), new TaskCompletionSource());
-        ann.On<string, string>("said", (name, text) => messages.Writer.TryWrite($"{name}: {text}"));
-        var bobJoined = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        ann.On<string, JsonElement>("presence_state", (_, state) =>
-        {
-            if (state.TryGetProperty("bob", out JsonElement _))
-                bobJoined.TrySetResult();
-        });
-        ann.On<string, JsonElement>("presence_diff", (_, diff) =>
-        {
-            if (diff.GetProperty("joins").TryGetProperty("bob", out JsonElement _))
-                bobJoined.TrySetResult();
-            if (diff.GetProperty("leaves").TryGetProperty("bob", out JsonElement _))
-                bobLeft.TrySetResult();
-        });
-        await ann.StartAsync();
-        await ann.InvokeAsync("Enter", "lobby", "ann", "phone");
-        await bob.StartAsync();
-        await bob.InvokeAsync("Enter", "lobby", "bob", "phone");
-        await bob.InvokeAsync("Say", "hello");
-        Assert.Equal("bob: hello", await messages.Reader.ReadAsync().AsTask().InTime());
-
-        // A message can overtake the sender's presence, and a join that was never replicated has no leave.
-        await bobJoined.Task.InTime();
-        using (var process = Process.GetProcessById(second))
-            process.Kill();
-        await ann.InvokeAsync("Say", "still here").InTime();
-
-        Assert.Equal("ann: still here", await messages.Reader.ReadAsync().AsTask().InTime());
-        await bobLeft.Task.InTime();
-        demo.InterruptGroup();
-        await demo.AssertCleanExitAsync();
     }
 
     // The script leads its own process group, as it does in a terminal.

@@ -2,9 +2,12 @@ using System.Diagnostics;
 
 namespace Demo;
 
-/// <summary>Builds a scenario's server, and runs its nodes as child processes. Disposing it kills them.</summary>
-internal sealed class LocalCluster(Scenario scenario, int firstHttpPort, int firstNodePort) : IDisposable
+/// <summary>Builds the standalone server, and runs three nodes as child processes. Disposing it kills them.</summary>
+internal sealed class LocalCluster(int firstHttpPort, int firstNodePort) : IDisposable
 {
+    private const string Project = "PresenceTracker.Host";
+    private const int NodeCount = 3;
+
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
@@ -21,7 +24,7 @@ internal sealed class LocalCluster(Scenario scenario, int firstHttpPort, int fir
         // Node reuse would leave MSBuild processes behind.
         var build = StartDotnet([
             "build",
-            scenario.Project,
+            Project,
             "--nologo",
             "--verbosity",
             "quiet",
@@ -30,31 +33,20 @@ internal sealed class LocalCluster(Scenario scenario, int firstHttpPort, int fir
         ]);
         await build.WaitForExitAsync(cancellationToken);
         if (build.ExitCode != 0)
-            throw new DemoException($"Failed to build {scenario.Project}. See the errors above.");
+            throw new DemoException($"Failed to build {Project}. See the errors above.");
     }
 
     /// <summary>Starts the nodes, and waits until all of them are ready.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        var program = $"{scenario.Project}/bin/Debug/net10.0/{Path.GetFileName(scenario.Project)}.dll";
-
         // Every node is a seed, so that any of them can be killed. A node ignores its own address in the list.
-        var seeds = string.Join(',', Enumerable.Range(firstNodePort, scenario.NodeCount).Select(port => $"127.0.0.1:{port}"));
-        for (var index = 0; index < scenario.NodeCount; index++)
+        var seeds = string.Join(',', Enumerable.Range(firstNodePort, NodeCount).Select(port => $"127.0.0.1:{port}"));
+        for (var index = 0; index < NodeCount; index++)
         {
             var url = $"http://127.0.0.1:{firstHttpPort + index}";
-            string[] arguments =
-            [
-                program,
-                "--urls",
-                url,
-                "--node-port",
-                $"{firstNodePort + index}",
-                "--seeds",
-                seeds,
-                .. scenario.Arguments,
-            ];
-            _nodes.Add(new Node(url, arguments, StartDotnet(arguments)));
+            string[] addresses = ["--urls", url, "--node-port", $"{firstNodePort + index}", "--seeds", seeds];
+            string[] settings = ["--config", "config/demo.conf", "--store", "none"];
+            _nodes.Add(new Node(url, StartDotnet([$"{Project}/bin/Debug/net10.0/{Project}.dll", .. addresses, .. settings])));
         }
 
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(5) };
@@ -80,11 +72,11 @@ internal sealed class LocalCluster(Scenario scenario, int firstHttpPort, int fir
         }
     }
 
-    private async Task<bool> IsReadyAsync(HttpClient http, Node node, CancellationToken cancellationToken)
+    private static async Task<bool> IsReadyAsync(HttpClient http, Node node, CancellationToken cancellationToken)
     {
         try
         {
-            using var response = await http.GetAsync(node.Url + scenario.ReadyPath, cancellationToken);
+            using var response = await http.GetAsync($"{node.Url}/health/ready", cancellationToken);
             return response.IsSuccessStatusCode;
         }
         catch (Exception error) when (error is HttpRequestException or TaskCanceledException { InnerException: TimeoutException })
@@ -100,8 +92,7 @@ internal sealed class LocalCluster(Scenario scenario, int firstHttpPort, int fir
     }
 }
 
-/// <param name="Arguments">The arguments of <c>dotnet</c> that start the node in the repository's folder.</param>
-internal sealed record Node(string Url, string[] Arguments, Process Process);
+internal sealed record Node(string Url, Process Process);
 
 /// <summary>The demo cannot continue. The message is intended for the user.</summary>
 internal sealed class DemoException(string message) : Exception(message);

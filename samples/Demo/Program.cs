@@ -4,13 +4,11 @@ using Demo;
 
 // Runs a local cluster until you press Ctrl+C.
 const string Usage = """
-    Usage: dotnet run --project samples/Demo [chat] [HTTP_PORT [NODE_PORT]]
-      Without chat: three nodes, by default on ports 5000-5002 and 4053-4055.
-      With chat: a chat on two servers, by default on ports 5100-5101 and 4063-4064.
+    Usage: dotnet run --project samples/Demo [HTTP_PORT [NODE_PORT]]
+      Starts three nodes, by default on ports 5000-5002 and 4053-4055.
     """;
 
-var scenario = args is ["chat", ..] ? Scenario.Chat : Scenario.ThreeNodes;
-var ports = args.Skip(scenario == Scenario.Chat ? 1 : 0).Select(ParsePort).ToList();
+var ports = args.Select(ParsePort).ToList();
 if (ports.Count > 2 || ports.Contains(null))
 {
     Console.Error.WriteLine($"Invalid arguments '{string.Join(' ', args)}'.{Environment.NewLine}{Usage}");
@@ -20,17 +18,13 @@ if (ports.Count > 2 || ports.Contains(null))
 using var stop = new CancellationTokenSource();
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
-using var cluster = new LocalCluster(
-    scenario,
-    ports.ElementAtOrDefault(0) ?? scenario.HttpPort,
-    ports.ElementAtOrDefault(1) ?? scenario.NodePort
-);
+using var cluster = new LocalCluster(ports.ElementAtOrDefault(0) ?? 5000, ports.ElementAtOrDefault(1) ?? 4053);
 try
 {
     Console.WriteLine("Building...");
     await cluster.BuildAsync(stop.Token);
     await cluster.StartAsync(stop.Token);
-    Console.WriteLine(Environment.NewLine + scenario.Instructions(cluster.Nodes));
+    Console.WriteLine(Environment.NewLine + Instructions.For(cluster.Nodes));
     await Task.WhenAll(cluster.Nodes.Select(node => node.Process.WaitForExitAsync(stop.Token)));
 }
 catch (Exception error) when (error is OperationCanceledException or DemoException)
