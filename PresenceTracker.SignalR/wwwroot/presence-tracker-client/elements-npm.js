@@ -2155,6 +2155,7 @@ function labelOf(element, isControl) {
   return caption || LABELS.map((name) => element.getAttribute(name)).find(Boolean) || element.getAttribute("id")?.match(/^[a-z]\D*$/i)?.[0] || icon?.getAttribute("class") || element.localName === "div" && element.classList[0] || "";
 }
 var KINDS = { text: 1, control: 2, other: 3 };
+var isLeaf = ({ checksum }) => checksum >> 16 !== KINDS.other;
 var checksumOf = (kind, type, text) => KINDS[kind] << 16 | hashOf(type + (text && text.replace(/\p{N}+/gu, "0").replace(/\s/g, "")));
 function hashOf(input) {
   let hash = 2166136261;
@@ -2162,6 +2163,44 @@ function hashOf(input) {
     hash = Math.imul(hash ^ input.charCodeAt(index), 16777619);
   }
   return (hash ^ hash >>> 16) & 65535;
+}
+
+// src/elements/form-lines.ts
+var FIELDS = "select, textarea, input:not([type=checkbox], [type=radio], [type=hidden], [type=button], [type=submit], [type=reset])";
+function findNumberedLines(entries) {
+  const leavesOf = ({ start, end }) => entries.slice(start, end).filter(isLeaf);
+  const numbered = /* @__PURE__ */ new Set();
+  for (const { list, lines: lines2 } of findLines(entries)) {
+    if (closest(list, `[${RECORD}]`) && [...lines2].every((line) => leavesOf(line).length === 1)) {
+      continue;
+    }
+    const [content, counts] = [entries.slice(list.start, list.end), /* @__PURE__ */ new Map()];
+    content.forEach(({ checksum }) => counts.set(checksum, (counts.get(checksum) ?? 0) + 1));
+    const isUnique = ({ checksum }) => counts.get(checksum) === 1;
+    const hasName = (entry) => leavesOf(entry).some(isUnique);
+    const areNamed = [...lines2].filter(hasName).length > lines2.size / 2;
+    for (const child of content.filter(({ parent }) => parent === list)) {
+      if (lines2.has(child) ? !areNamed || !hasName(child) : !areNamed && !hasName(child) && !isUnique(child)) {
+        numbered.add(child);
+      }
+    }
+  }
+  return numbered;
+}
+function findLines(entries) {
+  const [groups, lastFields] = [/* @__PURE__ */ new Map(), /* @__PURE__ */ new Map()];
+  for (const field of entries.filter((entry) => entry.tag && isLeaf(entry) && entry.node.matches(FIELDS))) {
+    const previous = lastFields.get(field.checksum);
+    lastFields.set(field.checksum, field);
+    if (previous) {
+      const list = pathOf(field).find((entry) => contains(entry, previous));
+      const lineOf = (entry) => pathOf(entry).find(({ parent }) => parent === list);
+      const id = `${list.start} ${field.checksum}`;
+      const group = groups.get(id) ?? groups.set(id, { list, lines: /* @__PURE__ */ new Set() }).get(id);
+      group.lines.add(lineOf(previous)).add(lineOf(field));
+    }
+  }
+  return groups.values();
 }
 
 // src/elements/marks.ts
@@ -2292,15 +2331,23 @@ var SCALE = 1e4;
 var SNAP_PX = 8;
 var PARAGRAPH_ENTRIES_MAX = 100;
 var LANDMARKS_MAX = 4;
+var NOWHERE = { anchor: [0, 0, 0, 0, 0, 0, 0, 0, 0] };
 var areIntegers = (value, min, max = min) => Array.isArray(value) && value.length >= min && value.length <= max && value.every((item) => Number.isInteger(item) && item >= 0);
 var areValid = ({ anchor, row }) => areIntegers(anchor, 9) && Math.max(anchor[7], anchor[8]) <= SCALE && (row === void 0 || Array.isArray(row) && row.length === 3 && areIntegers(row[0], 4) && areIntegers(row[1], NEIGHBORS.length) && areIntegers(row[2], 1, MARKS_MAX));
 var caches = /* @__PURE__ */ new WeakMap();
 var cacheOf = ({ entries }) => caches.get(entries) ?? caches.set(entries, { targets: /* @__PURE__ */ new Map() }).get(entries);
 var rowsOf = (index) => cacheOf(index).rows ??= index.budget.spend(() => new Rows(index.entries));
+function isInNumberedLine(index, target) {
+  const lines2 = cacheOf(index).numberedLines ??= index.budget.spend(() => findNumberedLines(index.entries));
+  return pathOf(target).some((entry) => lines2.has(entry));
+}
 function anchorAt(index, x, y) {
   index.refresh(true);
   const element = index.at(x, y) ?? index.entries[0];
   const target = textNear(index, element, x, y) ?? element;
+  if (isInNumberedLine(index, target)) {
+    return NOWHERE;
+  }
   const character = target.node instanceof Text ? nearestCharacter(target.node, x, y) : 0;
   const { left, top, width, height } = boxOf(target, character) ?? new DOMRect();
   const row = closest(closest(target, CLICKABLE), ROWS2);
@@ -2363,9 +2410,10 @@ function findLandmark(index, from) {
 function findTarget(index, { anchor, row }) {
   const [{ targets }, id] = [cacheOf(index), `${anchor.slice(0, 6)} ${row}`];
   if (!targets.has(id)) {
-    targets.set(id, row ? rowsOf(index).find(row, () => findByLandmark(index, anchor)) : findByLandmark(index, anchor));
-    if (row && !targets.get(id)) {
-      const advice = "Its row is missing or has other texts on this page. Give each row an ID with data-presence-anchor.";
+    const target = row ? rowsOf(index).find(row, () => findByLandmark(index, anchor)) : findByLandmark(index, anchor);
+    targets.set(id, isInNumberedLine(index, target) ? void 0 : target);
+    if ((row || anchor[0] === NOWHERE.anchor[0]) && !targets.get(id)) {
+      const advice = "Its row is ambiguous, missing or has other texts on this page. Give each row an ID with data-presence-anchor.";
       page.log.failure("Showing a cursor", new Error(advice), { isObserved: false });
     }
   }

@@ -1,6 +1,7 @@
 import { assertEqual, isCursorOn, join, open, partsOf, point, until } from "./frames.js";
 
 const MESSAGE = "presence-cursor";
+const FIELDS = ["Name", "Email", "Phone", "Street", "City", "Country"].map(name => `<label>${name} <input name=${name}></label>`).join("");
 const BANNER = "<div class=alert><p>Only an administrator sees this.</p><button id=1>Save</button></div>";
 const TOOLBAR = "<div style='text-align: end'><button class=save>Save</button> <button>Delete</button></div>";
 
@@ -34,7 +35,7 @@ function wordsAndFieldsOf(page) {
 
 export async function A_cursor_is_on_the_same_word_or_field_in_every_layout() {
   const content = count => `<section>
-    <form style="display: flex; flex-wrap: wrap">${repeat(6, index => `<label>Field${index} <input name=f${index}></label>`)}</form>
+    <form style="display: flex; flex-wrap: wrap">${FIELDS}</form>
     <p>The printer has jammed ${count} times 🙂 since <b>Monday</b>, and <a href="#">nobody knows where the spare rollers are</a> now.
     <p style="user-select: none">המדפסת בקומה השלישית נתקעה again הבוקר ואיש אינו יודע מדוע הדבר קורה
     <p>Thanks<p>Thanks</p>${table("Toner", "Paper")}</section>`;

@@ -3,6 +3,7 @@
 import * as avatars from "./avatars.js";
 import * as cursors from "./cursors.js";
 import { assertEqual, errors, isCursorOn, open, partsOf, point, type, until } from "./frames.js";
+import * as forms from "./forms.js";
 import * as records from "./records.js";
 import * as typing from "./typing.js";
 
@@ -40,7 +41,7 @@ async function The_count_opens_a_list_with_away_and_busy_users() {
 
 const SCENARIOS = {
   All_four_elements_show_another_user, The_count_opens_a_list_with_away_and_busy_users,
-  ...avatars, ...cursors, ...records, ...typing,
+  ...avatars, ...cursors, ...forms, ...records, ...typing,
 };
 
 /** Resolves with a figure to print, if the scenario has measured one. */

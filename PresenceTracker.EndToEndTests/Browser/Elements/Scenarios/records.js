@@ -195,19 +195,3 @@ export async function A_row_that_differs_between_users_logs_one_warning_that_nam
 
   assertEqual(warnings.map(warning => warning.includes("data-presence-anchor")), [true]);
 }
-
-export async function With_IDs_a_cursor_stays_on_its_line_of_a_form_that_was_renumbered() {
-  const line = (id, index) =>
-    `<div data-presence-anchor="${id}"><input name="Lines[${index}].Product"><input name="Lines[${index}].Quantity"></div>`;
-  const form = ids => anchored(`<form>${ids.map(line).join("")}</form>`);
-  const [ann, bob] = await Promise.all([open("ann", form([71, 72, 73, 74])), open("bob", form([72, 73, 74]))]);
-  const fieldOf = (frame, id) => frame.$(`[data-presence-anchor="${id}"] input`);
-
-  for (const id of [72, 73, 74]) {
-    point(ann, fieldOf(ann, id));
-    await until(() => isCursorOn(bob, fieldOf(bob, id)));
-  }
-
-  point(ann, fieldOf(ann, 71));
-  await until(() => !cursorOf(bob));
-}

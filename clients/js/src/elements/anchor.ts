@@ -1,5 +1,6 @@
 import { boxesOf, distanceTo, nearestCharacter } from "./characters.js";
 import { closest, contains, type ContentIndex, CONTROLS, type Entry, hasIdIn, pathOf } from "./content-index.js";
+import { findNumberedLines } from "./form-lines.js";
 import { page } from "./page.js";
 import { MARKS_MAX, NEIGHBORS, type RowAnchor, Rows } from "./rows.js";
 
@@ -30,6 +31,9 @@ export interface Anchors {
   row?: RowAnchor | undefined;
 }
 
+/** Matches nothing. Without any anchor, a receiver would use the position instead. */
+const NOWHERE: Anchors = { anchor: [0, 0, 0, 0, 0, 0, 0, 0, 0] };
+
 /** Where an anchor points in this page's viewport. */
 export interface Located {
   element: Entry;
@@ -50,15 +54,24 @@ export const areValid = ({ anchor, row }: Anchors): boolean =>
       && areIntegers(row[0], 4) && areIntegers(row[1], NEIGHBORS.length) && areIntegers(row[2], 1, MARKS_MAX)));
 
 // What is known about one state of a page, which lasts a few seconds at most. A pointer stays on its target for many frames.
-const caches = new WeakMap<Entry[], { rows?: Rows; targets: Map<string, Entry | undefined> }>();
+const caches = new WeakMap<Entry[], { rows?: Rows; numberedLines?: Set<Entry>; targets: Map<string, Entry | undefined> }>();
 const cacheOf = ({ entries }: ContentIndex) => caches.get(entries) ?? caches.set(entries, { targets: new Map() }).get(entries)!;
 const rowsOf = (index: ContentIndex): Rows => (cacheOf(index).rows ??= index.budget.spend(() => new Rows(index.entries)));
+
+function isInNumberedLine(index: ContentIndex, target: Entry | undefined): boolean {
+  const lines = (cacheOf(index).numberedLines ??= index.budget.spend(() => findNumberedLines(index.entries)));
+  return pathOf(target).some(entry => lines.has(entry));
+}
 
 /** Describes what is at a point of the viewport. */
 export function anchorAt(index: ContentIndex, x: number, y: number): Anchors {
   index.refresh(true);
   const element = index.at(x, y) ?? index.entries[0]!;
   const target = textNear(index, element, x, y) ?? element;
+  if (isInNumberedLine(index, target)) {
+    return NOWHERE;
+  }
+
   const character = target.node instanceof Text ? nearestCharacter(target.node, x, y) : 0;
   const { left, top, width, height } = boxOf(target, character) ?? new DOMRect();
 
@@ -134,9 +147,10 @@ function findLandmark(index: ContentIndex, from: Entry): [landmark: Entry, scope
 function findTarget(index: ContentIndex, { anchor, row }: Anchors): Entry | undefined {
   const [{ targets }, id] = [cacheOf(index), `${anchor.slice(0, 6)} ${row}`];
   if (!targets.has(id)) {
-    targets.set(id, row ? rowsOf(index).find(row, () => findByLandmark(index, anchor)) : findByLandmark(index, anchor));
-    if (row && !targets.get(id)) {
-      const advice = "Its row is missing or has other texts on this page. Give each row an ID with data-presence-anchor.";
+    const target = row ? rowsOf(index).find(row, () => findByLandmark(index, anchor)) : findByLandmark(index, anchor);
+    targets.set(id, isInNumberedLine(index, target) ? undefined : target);
+    if ((row || anchor[0] === NOWHERE.anchor[0]) && !targets.get(id)) {
+      const advice = "Its row is ambiguous, missing or has other texts on this page. Give each row an ID with data-presence-anchor.";
       page.log.failure("Showing a cursor", new Error(advice), { isObserved: false });
     }
   }

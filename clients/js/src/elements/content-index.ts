@@ -165,6 +165,9 @@ function labelOf(element: Element, isControl: boolean): string {
 
 const KINDS = { text: 1, control: 2, other: 3 };
 
+/** Whether it is a text or a control. */
+export const isLeaf = ({ checksum }: Entry): boolean => checksum >> 16 !== KINDS.other;
+
 /**
  * Starts with the kind, so that a text cannot collide with a button. All numbers in the text are equal, because a user who may not see an
  * amount could try every value.
