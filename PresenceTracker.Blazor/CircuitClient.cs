@@ -17,6 +17,8 @@ namespace PresenceTracker.Blazor;
 /// </summary>
 internal sealed class CircuitClient : ISessionClient, IDisposable
 {
+    public const string IdPrefix = "blazor-";
+
     private static readonly Refusal SignedOut = new(PresenceErrorCode.Unauthenticated, "The user has signed out.");
     private static readonly TimeSpan ReadRetryInterval = TimeSpan.FromSeconds(1);
 
@@ -216,7 +218,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
         _session?.Dispose();
     }
 
-    private static string NewId() => $"blazor-{Guid.NewGuid():n}";
+    private static string NewId() => $"{IdPrefix}{Guid.NewGuid():n}";
 
     private void OnUserChanged(Task<AuthenticationState> state) =>
         _sessions.Background.Observe(nameof(CircuitClient), ReadUserAsync(state));

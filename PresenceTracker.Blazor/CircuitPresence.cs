@@ -184,7 +184,7 @@ public sealed partial class CircuitPresence
 
     /// <summary>Records, during prerendering, that a new page will join. The page that it replaces then leaves with a grace.</summary>
     internal async Task ExpectJoinAsync(string topic, string? key) =>
-        _pages.Begin(topic, string.IsNullOrEmpty(key) ? await GetKeyAsync() : key);
+        await _pages.BeginAsync(topic, string.IsNullOrEmpty(key) ? await GetKeyAsync() : key);
 
     /// <summary>The reason to display when a page loses access to a topic. For a ban, it is the moderator's text, as for a kick.</summary>
     internal string TextOf(Refusal revoked, string topic, string? key) =>

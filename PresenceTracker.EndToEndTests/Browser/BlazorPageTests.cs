@@ -43,11 +43,7 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
         var visitor = await _browser.OpenAsync(serverOfAnn);
         await Expect(visitor.Locator("li")).ToHaveTextAsync(["ann", "bob"]);
 
-        await bob.EvaluateAsync(
-            """
-            () => new MutationObserver(() => window.hasMissedAnn ||= !document.body.innerText.includes('ann')).observe(document.body, { subtree: true, childList: true })
-            """
-        );
+        await RecordWhetherAnnIsMissingAsync(bob);
         await ann.ReloadAsync();
 
         // A busy browser can close the old page late and without its beacon, which then stays for the client timeout and the grace.
@@ -115,6 +111,69 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(Row(bob, "ann")).ToBeVisibleAsync();
         await Expect(Row(ann, "bob")).ToBeVisibleAsync();
     }
+
+    [BrowserFact]
+    public async Task A_user_stays_listed_in_one_row_when_another_server_sends_the_next_page_or_a_second_tab()
+    {
+        await using var first = Start(LongGrace);
+        var (serverOfAnn, node) = await StartedAsync(first);
+        await using var second = Start(LongGrace, "--Presence:Seeds:0", node);
+        var (serverOfBob, _) = await StartedAsync(second);
+        var ann = await OpenAsync(serverOfAnn, "ann");
+        var bob = await OpenAsync(serverOfBob, "bob");
+        await Expect(Row(bob, "ann")).ToBeVisibleAsync();
+        await RecordWhetherAnnIsMissingAsync(bob);
+
+        await ann.GotoAsync($"{_browser.LinkOf(bob).Url}?name=ann");
+        await Expect(ann.Locator("input")).ToBeEnabledAsync();
+        await ann.GetByText("I am busy").ClickAsync();
+        await Expect(Row(bob, "ann")).ToContainTextAsync(["busy"]);
+        Assert.False(await bob.EvaluateAsync<bool>("() => !!window.hasMissedAnn"));
+
+        // Only a page that has joined can send.
+        await (await OpenAsync(serverOfAnn, "ann")).Locator("input:enabled").PressSequentiallyAsync("hi\n");
+        await Expect(bob.Locator("#log")).ToHaveTextAsync("ann: hi");
+        await Expect(bob.Locator("li")).ToHaveTextAsync(["ann busy", "bob here"]);
+    }
+
+    [BrowserFact]
+    public async Task The_chat_fits_a_phone_and_keeps_its_newest_line_and_its_input_in_sight()
+    {
+        await using var server = Start(LongGrace);
+        var (address, name) = ((await StartedAsync(server)).Address, new string('W', 40));
+        var (reader, ann) = (await OpenAsync(address, name), await OpenAsync(address, "ann"));
+        await reader.SetViewportSizeAsync(360, 640);
+        await Expect(reader.Locator("input")).ToBeEnabledAsync();
+
+        for (var line = 1; line <= 20; line++)
+            await ann.Locator("input:enabled").PressSequentiallyAsync($"Line {line}.\n");
+
+        await reader.ShowsEndOfAsync("#log", "Line 20.");
+        await Expect(reader.Locator("input")).ToBeInViewportAsync();
+        await Screenshots.TakeAsync(reader, "blazor-chat");
+    }
+
+    [BrowserFact]
+    public async Task A_blank_or_overlong_name_gets_the_form_and_a_notice()
+    {
+        await using var server = Start(LongGrace);
+        var (address, _) = await StartedAsync(server);
+
+        foreach (var name in (string[])[new('x', 300), "+++"])
+        {
+            var page = await _browser.OpenAsync($"{address}?name={name}");
+            await Expect(page.GetByRole(AriaRole.Alert)).ToHaveTextAsync("Enter a name of up to 40 characters.");
+            await Expect(page.GetByLabel("Your name")).ToBeFocusedAsync();
+        }
+    }
+
+    private static Task RecordWhetherAnnIsMissingAsync(IPage page) =>
+        page.EvaluateAsync(
+            """
+            () => new MutationObserver(() => window.hasMissedAnn ||= !document.querySelector("ul")?.innerText.includes("ann"))
+              .observe(document.body, { subtree: true, childList: true })
+            """
+        );
 
     private static ConsoleProcess Start(string leaveGrace, params string[] arguments) =>
         SampleProcess.Start(
