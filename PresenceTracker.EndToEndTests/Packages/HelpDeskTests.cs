@@ -79,7 +79,7 @@ public sealed class HelpDeskTests(PackageFolder packages, Chromium chromium) : I
         await ClickAsync(ann, "Save");
         await Expect(ann.Locator("h1")).ToHaveTextAsync("Refunded");
         await ClickAsync(bob, "Save");
-        await Expect(bob.Locator("main")).ToContainTextAsync("Another agent has changed this ticket.");
+        await Expect(bob.Locator("main")).ToContainTextAsync("This ticket has changed since you opened the form.");
     }
 
     private static async Task CheckAwayAsync(IPage ann, IPage bob)

@@ -4,7 +4,8 @@ using Microsoft.EntityFrameworkCore;
 using PresenceTracker;
 
 var builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = args, ContentRootPath = AppContext.BaseDirectory });
-builder.Services.AddDbContext<AppDb>(db => db.UseSqlite($"Data Source={AppContext.BaseDirectory}tickets.db"));
+var database = builder.Configuration.GetConnectionString("Tickets") ?? $"Data Source={AppContext.BaseDirectory}help-desk.db";
+builder.Services.AddDbContext<AppDb>(db => db.UseSqlite(database));
 builder.Services.AddRazorPages(pages => pages.Conventions.AuthorizeFolder("/Tickets"));
 builder.Services.AddAuthentication().AddCookie(cookie => cookie.LoginPath = "/sign-in");
 
@@ -24,6 +25,9 @@ var app = builder.Build();
 using (var scope = app.Services.CreateScope())
     DemoData.EnsureCreated(scope.ServiceProvider.GetRequiredService<AppDb>());
 
+app.UseAuthentication();
+app.UseMiddleware<OutdatedForms>();
+app.UseAuthorization();
 app.MapStaticAssets();
 app.MapRazorPages();
 app.MapPresenceHub();

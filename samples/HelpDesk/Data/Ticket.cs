@@ -20,7 +20,9 @@ public sealed class Ticket
 
 public sealed record Agent(string Id, string Name);
 
-public sealed record Reply(string Author, string Text)
+/// <param name="FormId">Identifies the form that was submitted, so that a repeated request adds no second reply.</param>
+[Index(nameof(FormId), nameof(Text), IsUnique = true)]
+public sealed record Reply(string Author, string Text, Guid FormId)
 {
     public int Id { get; init; }
 }

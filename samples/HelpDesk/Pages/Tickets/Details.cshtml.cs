@@ -10,6 +10,9 @@ public sealed class DetailsModel(AppDb db) : TicketPage
 {
     public Ticket Ticket { get; private set; } = null!;
 
+    [BindProperty]
+    public Guid FormId { get; set; } = Guid.NewGuid();
+
     [BindProperty, Required, StringLength(2000)]
     public string Reply { get; set; } = "";
 
@@ -22,8 +25,10 @@ public sealed class DetailsModel(AppDb db) : TicketPage
         if (!ModelState.IsValid)
             return Page();
 
-        Ticket.Replies.Add(new(User.FindFirstValue("name")!, Reply));
-        await db.SaveChangesAsync();
+        var author = User.FindFirstValue("name");
+        await db.Database.ExecuteSqlAsync(
+            $"INSERT INTO Reply (TicketId, Author, Text, FormId) VALUES ({id}, {author}, {Reply}, {FormId}) ON CONFLICT DO NOTHING"
+        );
         return RedirectToPage(new { id });
     }
 

@@ -1,6 +1,7 @@
 using System.ComponentModel.DataAnnotations;
 using HelpDesk.Data;
 using Microsoft.AspNetCore.Mvc;
+using Microsoft.AspNetCore.Mvc.RazorPages;
 using Microsoft.EntityFrameworkCore;
 
 namespace HelpDesk.Pages.Tickets;
@@ -10,8 +11,12 @@ public sealed class EditModel(AppDb db) : TicketPage
     [FromRoute]
     public int Id { get; set; }
 
-    [BindProperty]
-    public int Version { get; set; }
+    /// <summary>
+    /// The version that the agent began to edit. It is in the URL, because after Back a browser restores the draft, but would load the
+    /// newest version into a hidden field.
+    /// </summary>
+    [FromQuery]
+    public int? Version { get; set; }
 
     [BindProperty, Required, StringLength(100)]
     public string Title { get; set; } = "";
@@ -23,9 +28,11 @@ public sealed class EditModel(AppDb db) : TicketPage
     {
         if (await db.TicketsOf(User).SingleOrDefaultAsync(ticket => ticket.Id == Id) is not { } found)
             return Denied();
+        if (Version is null)
+            return RedirectToPage(new { Id, version = found.Version });
 
-        (Version, Title, Description) = (found.Version, found.Title, found.Description);
-        return Page();
+        (Title, Description) = (found.Title, found.Description);
+        return found.Version == Version ? Page() : Conflict();
     }
 
     public async Task<IActionResult> OnPostAsync()
@@ -34,17 +41,23 @@ public sealed class EditModel(AppDb db) : TicketPage
             return Page();
 
         // Presence shows who else is editing, but it is not a lock.
-        var saved = await db.TicketsOf(User)
-            .Where(ticket => ticket.Id == Id && ticket.Version == Version)
+        var stored = db.TicketsOf(User).Where(ticket => ticket.Id == Id);
+        await stored
+            .Where(ticket => ticket.Version == Version)
             .ExecuteUpdateAsync(row =>
                 row.SetProperty(ticket => ticket.Title, Title)
                     .SetProperty(ticket => ticket.Description, Description)
-                    .SetProperty(ticket => ticket.Version, Version + 1)
+                    .SetProperty(ticket => ticket.Version, ticket => ticket.Version + 1)
             );
-        if (saved > 0)
-            return RedirectToPage("Details", new { Id });
 
-        ModelState.AddModelError("", "Another agent has changed this ticket. Copy your text, and open the ticket again.");
+        // Also true for the second request of a double click, which updates no row.
+        var isSaved = await stored.AnyAsync(ticket => ticket.Title == Title && ticket.Description == Description);
+        return isSaved ? RedirectToPage("Details", new { Id }) : Conflict();
+    }
+
+    private PageResult Conflict()
+    {
+        ModelState.AddModelError("", "This ticket has changed since you opened the form. Copy your text, cancel, and edit it again.");
         return Page();
     }
 }
