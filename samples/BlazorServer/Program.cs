@@ -1,8 +1,6 @@
 using BlazorServer.Components;
 using PresenceTracker;
 
-// To add a second server, pass -- --urls http://127.0.0.1:5201 --Presence:Seeds:0 NODE,
-// where NODE is the address that the first server prints.
 var builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = args, ContentRootPath = AppContext.BaseDirectory });
 builder.Services.AddRazorComponents().AddInteractiveServerComponents().AddPresence();
 

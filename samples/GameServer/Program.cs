@@ -12,11 +12,11 @@ var config = ConfigurationFactory.ParseString($"presence.seeds = [{seeds}], akka
 if (Environment.GetEnvironmentVariable("Presence__Token") is { } token)
     config = config.WithFallback(ConfigurationFactory.ParseString($"presence.token = \"{token}\""));
 
-// Port 0 selects a free port, so that several game servers can run on one machine.
+// The first server has a fixed port, so that the others find it again after a restart. They take any free port.
 var host = Environment.GetEnvironmentVariable("NODE_HOST") ?? "127.0.0.1";
 var setup = BootstrapSetup
     .Create()
-    .WithConfig(PresenceConfig.ForNewSystem(new RemotingAddress(host, 0), config))
+    .WithConfig(PresenceConfig.ForNewSystem(new RemotingAddress(host, args is [] ? 5853 : 0), config))
     .And(new PresenceJsonSetup(GameJson.Default.Options));
 using var system = ActorSystem.Create("presence", setup);
 var tracker = PresenceTrackerExtension.For(system).Tracker;
