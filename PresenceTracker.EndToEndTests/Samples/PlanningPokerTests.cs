@@ -43,6 +43,37 @@ public sealed class PlanningPokerTests(Chromium chromium) : WebServerTest, IClas
         await Expect(bob.Locator("#tables li")).ToHaveCountAsync(0);
     }
 
+    [BrowserFact]
+    public async Task A_guest_gets_past_a_failed_first_connection_a_blank_name_a_change_of_tables_and_double_clicks()
+    {
+        var server = await StartAsync();
+        await using var browser = new RemoteBrowser(chromium);
+        var attempts = 0;
+        var ann = await browser.OpenAsync(server.Url, prepare: page =>
+            page.RouteAsync("**/negotiate*", route => ++attempts == 1 ? route.AbortAsync() : route.ContinueAsync())
+        );
+        await Expect(ann.Locator("#notice")).ToBeEmptyAsync();
+        await ann.Keyboard.TypeAsync(" \n");
+        await Expect(ann.Locator("#notice")).ToHaveTextAsync("Enter your name of up to 60 characters.");
+        await ann.Keyboard.TypeAsync("ann\n");
+        await ann.GetByLabel("Next story").FillAsync("Sign-in");
+        await ann.Keyboard.PressAsync("Enter");
+        await Expect(ann.Locator("#title")).ToHaveTextAsync("sprint: Sign-in");
+        await ann.GetByLabel("Next story").FillAsync("A draft");
+        await ann.Locator("#notice")
+            .EvaluateAsync("notice => new MutationObserver(() => notices += notice.textContent).observe(notice, { childList: true })");
+
+        await ann.Locator("#leave").EvaluateAsync("button => { window.notices = ''; button.click(); button.click(); }");
+        await ann.Locator("[name=table]").FillAsync("retro");
+        await ClickAsync(ann, "Sit down");
+
+        await Expect(ann.Locator("#title")).ToHaveTextAsync("retro");
+        Assert.Equal("", await ann.EvaluateAsync<string>("window.notices"));
+        await Expect(ann.GetByLabel("Next story")).ToBeEmptyAsync();
+        await ann.ReloadAsync();
+        await Expect(ann.Locator("#title")).ToHaveTextAsync("retro");
+    }
+
     private static Task ClickAsync(IPage page, string button) =>
         page.GetByRole(AriaRole.Button, new() { Name = button, Exact = true }).ClickAsync();
 

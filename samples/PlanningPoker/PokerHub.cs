@@ -58,7 +58,8 @@ public sealed class PokerHub(HubRooms<Voter, Table> rooms) : Hub
             await rooms.LeaveAsync(Context, previous.Room);
     }
 
-    public Task Leave() => rooms.LeaveAsync(Context, Me.Room);
+    // The second call of a double click finds no table, as in Close.
+    public Task Leave() => rooms.Find(Context) is { } me ? rooms.LeaveAsync(Context, me.Room) : Task.CompletedTask;
 
     public async Task Vote(string card)
     {
@@ -85,7 +86,8 @@ public sealed class PokerHub(HubRooms<Voter, Table> rooms) : Hub
             }
         );
 
-    public Task Close() => rooms.CloseAsync(Me.Room, $"{Me.Meta.Name} has closed the table.");
+    public Task Close() =>
+        rooms.Find(Context) is { } me ? rooms.CloseAsync(me.Room, $"{me.Meta.Name} has closed the table.") : Task.CompletedTask;
 
     private static string Check(string? text, string what) =>
         text?.Trim() is { Length: > 0 and <= 60 } trimmed ? trimmed : throw new HubException($"Enter {what} of up to 60 characters.");
