@@ -5,22 +5,25 @@ namespace PresenceTracker.Protocol.Reporting;
 /// (snapshots) of a topic. Views share memory with the live state, so a net change costs the same however many events it replaces.
 /// </summary>
 /// <param name="unstable">The latest events, which other nodes may not have seen. A stopping node publishes them for comparison.</param>
-internal sealed class EventBacklog(UnstableReports unstable)
+internal sealed class EventBacklog(UnstableReports unstable, WaitingEvents waiting)
 {
     private const int NetChangeBytes = 200;
 
     private readonly LinkedList<Entry> _entries = [];
     private readonly LookupTable<string, LinkedListNode<Entry>> _coalescing = new();
     private MonotonicTime? _inFlightSince;
-    private int _postponed; // The number of entries at the front that the previous batch has returned.
 
+    /// <summary>The memory of the entries, without <see cref="Waiting"/>.</summary>
     public long Bytes { get; private set; }
+
+    /// <summary>The events that have left the queue, but wait for a handler's retry. They count as in flight.</summary>
+    public WaitingEvents Waiting => waiting;
 
     /// <summary>When the oldest undelivered event happened; null if all are delivered.</summary>
     public MonotonicTime? OldestSince => _inFlightSince ?? _entries.First?.Value.Since;
 
     /// <summary>How many events are queued. This computes every net change.</summary>
-    public int CountEvents() => _entries.Sum(entry => entry is NetChange change ? change.Remaining.Count : 1);
+    public int CountEvents() => waiting.Count + _entries.Sum(entry => entry is NetChange change ? change.Remaining.Count : 1);
 
     public bool IsCoalescingAnyTopic => _coalescing.Count > 0;
 
@@ -69,11 +72,10 @@ internal sealed class EventBacklog(UnstableReports unstable)
     /// <param name="withUniqueId">Gives an id to each event of a net change.</param>
     public List<KeyEvent> Take(Func<KeyEvent, KeyEvent> withUniqueId)
     {
-        List<KeyEvent> batch = [];
+        var batch = waiting.BeginBatch();
         var since = OldestSince;
-        var countMax = Math.Min(_postponed + ReportingOptions.BatchMax, ReportingOptions.PostponedMax);
-        _postponed = 0;
-        while (batch.Count < countMax && _entries.First is { } node)
+        var countMax = batch.Count + ReportingOptions.BatchMax;
+        while (waiting.MakeRoom() && batch.Count < countMax && _entries.First is { } node)
         {
             if (node.Value is NetChange change)
             {
@@ -83,7 +85,7 @@ internal sealed class EventBacklog(UnstableReports unstable)
                 if (change.Remaining.TryDequeue(out var next))
                 {
                     unstable.Add(next);
-                    batch.Add(withUniqueId(next));
+                    waiting.Add(withUniqueId(next), batch);
                 }
 
                 if (change.Remaining.Count > 0)
@@ -91,7 +93,7 @@ internal sealed class EventBacklog(UnstableReports unstable)
             }
             else
             {
-                batch.Add(((Single)node.Value).Event);
+                waiting.Add(((Single)node.Value).Event, batch);
             }
 
             Remove(node);
@@ -102,13 +104,12 @@ internal sealed class EventBacklog(UnstableReports unstable)
         return batch;
     }
 
-    /// <param name="postponed">The events of the batch that the next one must start with.</param>
-    public void Complete(IReadOnlyList<KeyEvent> postponed)
+    /// <inheritdoc cref="WaitingEvents.Complete"/>
+    public void Complete(IReadOnlyList<KeyEvent> postponed, IReadOnlyList<KeyEvent> dropped)
     {
-        foreach (var report in postponed.Reverse())
-            Bytes += _entries.AddFirst(new Single(report) { Since = _inFlightSince!.Value }).Value.Bytes;
-        _postponed += postponed.Count;
-        _inFlightSince = null;
+        waiting.Complete(postponed, dropped);
+        if (waiting.Count == 0)
+            _inFlightSince = null;
     }
 
     private LinkedListNode<Entry> Add(Entry entry)

@@ -5,17 +5,32 @@ namespace PresenceTracker.Protocol.Reporting;
 /// time: a due retry, or else the next events of its queue (backlog). A batch that fails is dropped, and only its keys (users) are kept.
 /// A retry sends the current state of those keys instead of the old events. Each failure halves the next retry, to isolate a bad key.
 /// </summary>
-/// <param name="unstable">Remembers the latest events. A stopping node publishes them, so that other nodes find what they missed.</param>
-internal sealed class EventDispatch(ReportingOptions options, ulong process, UnstableReports unstable)
+internal sealed class EventDispatch
 {
-    private readonly Lane[] _lanes = [.. Enumerable.Range(0, options.ShardCount).Select(_ => new Lane(new EventBacklog(unstable)))];
+    private readonly ReportingOptions _options;
+    private readonly ulong _process;
+    private readonly UnstableReports _unstable;
+    private readonly Lane[] _lanes;
+    private long _lastId;
 
-    // The process id stays the same when reporting restarts after an exception, so each run needs its own range of ids.
-    private long _lastId = (long)options.Restarts << 40;
+    /// <param name="unstable">The latest events. A stopping node publishes them, so that other nodes find what they missed.</param>
+    public EventDispatch(ReportingOptions options, ulong process, UnstableReports unstable)
+    {
+        (_options, _process, _unstable) = (options, process, unstable);
+        _lanes = [.. Enumerable.Range(0, options.ShardCount).Select(_ => new Lane(new EventBacklog(unstable, new(IsOverLimit))))];
 
-    public long Bytes => _lanes.Sum(lane => lane.Backlog.Bytes);
+        // The process id stays the same when reporting restarts after an exception, so each run needs its own range of ids.
+        _lastId = (long)options.Restarts << 40;
 
-    public bool IsFull => Bytes >= options.BytesMax;
+        bool IsOverLimit(WaitingEvents _) => WaitingBytes >= options.WaitingBytesMax;
+    }
+
+    public long Bytes => _lanes.Sum(lane => lane.Backlog.Bytes + lane.Backlog.Waiting.Bytes);
+
+    /// <summary>The part of <see cref="Bytes"/> that waits for a handler's retries.</summary>
+    public long WaitingBytes => _lanes.Sum(lane => lane.Backlog.Waiting.Bytes);
+
+    public bool IsFull => Bytes >= _options.BytesMax;
 
     public bool IsCoalescing => _lanes.Any(lane => lane.Backlog.IsCoalescingAnyTopic);
 
@@ -29,7 +44,7 @@ internal sealed class EventDispatch(ReportingOptions options, ulong process, Uns
     /// <summary>Whether a diff's events fit. If not, the caller coalesces the topic: it merges its diffs into one net change.</summary>
     /// <remarks>A diff can be as large as its topic, for example when a node fails.</remarks>
     public bool Accepts(List<KeyEvent> reports) =>
-        reports.Count == 0 || (!IsFull && reports.Sum(report => (long)report.Bytes) <= options.BytesMax);
+        reports.Count == 0 || (!IsFull && reports.Sum(report => (long)report.Bytes) <= _options.BytesMax);
 
     public IReadOnlyList<KeyEvent> InFlightOf(int shard) => _lanes[shard].InFlight?.Events ?? [];
 
@@ -39,7 +54,7 @@ internal sealed class EventDispatch(ReportingOptions options, ulong process, Uns
     public KeyEvent WithUniqueId(KeyEvent report) =>
         report with
         {
-            Change = report.Change with { Id = $"{(report.Change with { Id = null! }).Id}-{process:x}-{++_lastId:x}" },
+            Change = report.Change with { Id = $"{(report.Change with { Id = null! }).Id}-{_process:x}-{++_lastId:x}" },
             HasUniqueId = true,
         };
 
@@ -57,10 +72,12 @@ internal sealed class EventDispatch(ReportingOptions options, ulong process, Uns
                 continue;
 
             var retry = stateOf is null ? null : TakeRetry(lane, now, stateOf);
-            retry?.ForEach(unstable.Add);
+            retry?.ForEach(_unstable.Add);
             var events = retry ?? (lane.Backlog.OldestSince is null ? null : lane.Backlog.Take(WithUniqueId));
             if (events is { Count: > 0 })
                 effects.Add(lane.InFlight = new ReportingEffect.Send(shard, events, IsRetry: retry is not null));
+            if (lane.Backlog.Waiting.TakeMergedCount() is > 0 and var merged)
+                effects.Add(new ReportingEffect.Coalesced(merged));
         }
     }
 
@@ -70,7 +87,8 @@ internal sealed class EventDispatch(ReportingOptions options, ulong process, Uns
         var lane = _lanes[completed.Shard];
         var batch = lane.InFlight ?? throw new InvariantViolationException($"Shard {completed.Shard} has no batch in flight.");
         lane.InFlight = null;
-        lane.Backlog.Complete(completed.Postponed);
+        if (!batch.IsRetry)
+            lane.Backlog.Complete(completed.Postponed, completed.IsDelivered ? [] : completed.Dropped ?? batch.Events);
         if (completed.Postponed.Count == batch.Events.Count)
             return true;
 
@@ -98,7 +116,7 @@ internal sealed class EventDispatch(ReportingOptions options, ulong process, Uns
         foreach (var dropped in batch.Events)
             lane.Dropped.Add(dropped);
         lane.Dropped.Rejected(batch.Events.Count, now + ReportingOptions.RetryInterval);
-        if (_lanes.Sum(other => other.Dropped.Bytes) <= options.BytesMax)
+        if (_lanes.Sum(other => other.Dropped.Bytes) <= _options.BytesMax)
             return true;
 
         Array.ForEach(_lanes, other => other.Dropped.Clear());

@@ -11,6 +11,9 @@ internal readonly record struct KeyEvent(PresenceEvent Change, bool ChangesKey, 
     /// <summary>Whether the event has an id that no other node uses, so that a webhook or handler cannot skip it as a duplicate.</summary>
     internal bool HasUniqueId { get; init; }
 
+    /// <summary>Whether it has waited behind an event whose retries ran out, so that a handler gets it only once.</summary>
+    internal bool IsLastAttempt { get; init; }
+
     internal Presence Presence => Change.Presence;
 
     internal bool IsLeave => Change.Kind == PresenceEventKind.Left;

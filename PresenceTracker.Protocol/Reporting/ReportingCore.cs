@@ -90,6 +90,9 @@ internal sealed class ReportingCore
     /// <summary>The estimated memory of the queued events.</summary>
     public long BacklogBytes => _dispatch.Bytes;
 
+    /// <inheritdoc cref="EventDispatch.WaitingBytes"/>
+    internal long WaitingBytes => _dispatch.WaitingBytes;
+
     /// <summary>The estimated memory of the copies of other reporters' events, and of the recently reported keys.</summary>
     public long RememberedBytes => _standby.Bytes + _keys.Bytes;
 

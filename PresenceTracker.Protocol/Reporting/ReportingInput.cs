@@ -29,7 +29,7 @@ internal abstract record ReportingInput
     /// <param name="IsDelivered">False if the retries ran out.</param>
     public sealed record BatchCompleted(int Shard, bool IsDelivered) : ReportingInput
     {
-        /// <summary>The events that a handler will retry, and the later ones of their keys. The next batch starts with them.</summary>
+        /// <summary>The events that a handler will retry, and the later ones of their keys.</summary>
         internal IReadOnlyList<KeyEvent> Postponed { get; init; } = [];
 
         /// <summary>The events whose retries ran out, unless <c>IsDelivered</c>; null for the whole batch.</summary>

@@ -13,9 +13,6 @@ internal sealed record ReportingOptions(string Name, string Owner, int ShardCoun
     /// <summary>The maximum number of new events in a batch.</summary>
     public const int BatchMax = 100;
 
-    /// <summary>How many events of a shard can wait for a handler's retries before all later ones wait too.</summary>
-    internal const int PostponedMax = 500;
-
     /// <summary>How often the core must receive <see cref="ReportingInput.Tick"/>.</summary>
     public static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
@@ -35,6 +32,9 @@ internal sealed record ReportingOptions(string Name, string Owner, int ShardCoun
     /// The memory limit for each of: undelivered events, copies of other reporters' events, recently reported keys, and keys to retry.
     /// </summary>
     public long BytesMax { get; init; } = 16 * 1024 * 1024;
+
+    /// <summary>The part of the undelivered events that can wait for a handler's retries, which leaves room for other keys.</summary>
+    internal long WaitingBytesMax => BytesMax / 4 * 3;
 
     /// <summary>How long the others wait for an unreachable reporter to return and correct its events, before they plan a reset.</summary>
     public TimeSpan WriteOffAfter { get; init; } = TimeSpan.FromMinutes(1);

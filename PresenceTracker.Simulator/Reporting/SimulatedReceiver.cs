@@ -13,7 +13,11 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
     // The longest backoff of the standalone server's webhook sender.
     private static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(10);
 
+    // How long a handler's calls pause if every event of a batch must wait.
+    private static readonly TimeSpan HandlerPause = TimeSpan.FromSeconds(0.5);
+
     private readonly Prng _prng = new(cluster.Options.Seed ^ Salt);
+    private readonly Prng _handlerPrng = new Prng(cluster.Options.Seed ^ Salt).Fork();
     private readonly SortedDictionary<string, LastReport> _lastReports = new(StringComparer.Ordinal);
     private bool _haveFaultsEnded;
     private MonotonicTime _busyUntil;
@@ -24,6 +28,9 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
 
     /// <summary>If set, the receiver handles one request at a time, and needs this long for each.</summary>
     public TimeSpan? RequestTime { get; set; }
+
+    /// <summary>Selects the keys on which the receiver throws, as a handler can. Only the events of those keys then wait.</summary>
+    public Func<string, bool>? ThrowsOn { get; set; }
 
     public ReceiverState Fold { get; } = new();
 
@@ -36,14 +43,31 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
     {
         if (cluster.Options.Reporting is not null && _prng.Chance(0.6))
             ChangeHealth();
+        if (cluster.Options.Reporting is not null && _handlerPrng.Chance(0.3))
+            ChangeFailingKeys();
     }
 
-    public void EndFaults() => (_haveFaultsEnded, Health) = (true, ReceiverHealth.Healthy);
+    public void EndFaults() => (_haveFaultsEnded, Health, ThrowsOn) = (true, ReceiverHealth.Healthy, null);
 
-    public void Send(SimulatedNode from, IReadOnlyList<KeyEvent> events, Action<bool> completed)
+    public void Send(SimulatedNode from, ReportingEffect.Send batch, Action<ReportingInput.BatchCompleted> completed)
     {
-        Attempt(from, completed, () => Store(from, events));
-        Sent?.Invoke(from, events);
+        var byFailure = batch.Events.ToLookup(report => ThrowsOn?.Invoke(report.Presence.Key) == true);
+        List<KeyEvent> accepted = [.. byFailure[false]];
+        List<KeyEvent> failed = [.. byFailure[true]];
+        if (failed.Count > 0)
+            cluster.Coverage.Add("handler threw");
+        if (accepted.Count == 0)
+            from.Reporter!.Schedule(HandlerPause, () => Complete(isStored: true));
+        else
+            Attempt(from, Complete, () => Store(from, accepted));
+        Sent?.Invoke(from, batch.Events);
+
+        // The current state of a dropped key gets a single attempt.
+        void Complete(bool isStored)
+        {
+            List<KeyEvent> dropped = [.. isStored ? [] : accepted, .. batch.IsRetry ? failed : []];
+            completed(new(batch.Shard, IsDelivered: dropped.Count == 0) { Postponed = batch.IsRetry ? [] : failed, Dropped = dropped });
+        }
     }
 
     public void SendReset(SimulatedNode from, long before, Action<bool> completed)
@@ -93,6 +117,17 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
                 from.Reporter!.Schedule(Latency * _prng.NextDouble(), () => completed(health != ReceiverHealth.Rejects));
         });
     }
+
+    private void ChangeFailingKeys() => cluster.Events.After(EpisodeMax * _handlerPrng.NextDouble(), () =>
+        {
+            if (_haveFaultsEnded)
+                return;
+
+            var oneIn = _handlerPrng.Pick<int>([0, 1, 2, 5]);
+            ThrowsOn = oneIn == 0 ? null : key => StableHash.ShardOf(key, oneIn) == 0;
+            cluster.Trace.Write($"receiver: throws on {(oneIn == 0 ? "no key" : $"one key in {oneIn}")}");
+            ChangeFailingKeys();
+        });
 
     private void ChangeHealth() => cluster.Events.After(EpisodeMax * _prng.NextDouble(), () =>
         {

@@ -137,12 +137,12 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
         var cluster = node.Cluster;
         switch (effect)
         {
-            case ReportingEffect.Send(var shard, var events, var isRetry):
+            case ReportingEffect.Send(_, var events, var isRetry) batch:
                 if (isRetry)
                     cluster.Coverage.Add("dropped keys reported again");
                 foreach (var report in events)
                     cluster.Check(checker => checker.Reported(node, report));
-                cluster.Receiver.Send(node, events, isDelivered => Handle(new ReportingInput.BatchCompleted(shard, isDelivered)));
+                cluster.Receiver.Send(node, batch, Handle);
                 break;
             case ReportingEffect.SendReset(var before, var cause, _):
                 cluster.Coverage.Add($"reset: {cause}");

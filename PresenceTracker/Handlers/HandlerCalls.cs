@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Diagnostics;
-using PresenceTracker.Protocol.Reporting;
 using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Handlers;
@@ -28,12 +27,22 @@ internal sealed class HandlerCalls(IPresenceHandler handler, TimeProvider time, 
 
     public string Name { get; } = ScopedHandler.TypeOf(handler).Name;
 
+    /// <summary>Whether <see cref="RetryNow"/> has found an event on which the handler had thrown.</summary>
+    public bool HadRetriesAtStop { get; private set; }
+
     private TimeSpan Now => time.GetElapsedTime(0);
 
     /// <summary>Attempts each event of one shard that is due. If all must wait, pauses briefly, so that the caller can loop.</summary>
-    /// <param name="events">Starts with the postponed events of the previous call.</param>
     public Task<BatchResult> HandleAsync(IReadOnlyList<HandlerEvent> events, CancellationToken cancellationToken) =>
-        DeliverAsync(events, next => AttemptAsync(next, cancellationToken), cancellationToken);
+        DeliverAsync(events, next => AttemptUnlessCanceledAsync(next, cancellationToken), cancellationToken);
+
+    /// <summary>Ends every backoff, because the host stops and the next retry would come too late.</summary>
+    public void RetryNow()
+    {
+        HadRetriesAtStop |= !_retries.IsEmpty;
+        foreach (var (key, retry) in _retries)
+            _retries.TryUpdate(key, retry with { Due = TimeSpan.MinValue }, retry);
+    }
 
     public void Observe(TopicDiff diff) => _reported.Observe(diff);
 
@@ -91,8 +100,7 @@ internal sealed class HandlerCalls(IPresenceHandler handler, TimeProvider time, 
         HashSet<(string, string)> waitingKeys = [];
         for (var index = 0; index < events.Count; index++)
         {
-            // The limit spares a database that is down the retries of every key of a large diff.
-            var mustWait = postponed.Count >= ReportingOptions.PostponedMax || waitingKeys.Contains(KeyOf(events[index]));
+            var mustWait = waitingKeys.Count > 0 && waitingKeys.Contains(KeyOf(events[index]));
             var outcome = mustWait ? Outcome.Postponed : await attempt(events[index]).ConfigureAwait(false);
             if (outcome == Outcome.Dropped)
                 dropped.Add(index);
@@ -102,13 +110,21 @@ internal sealed class HandlerCalls(IPresenceHandler handler, TimeProvider time, 
                 waitingKeys.Add(KeyOf(events[index]));
         }
 
-        // Only now, so that the events that waited behind a dropped one got a single attempt, and not an hour each.
-        foreach (var key in dropped.Select(index => KeyOf(events[index])).Except(waitingKeys))
-            _retries.TryRemove(key, out _);
-
         if (events.Count > 0 && postponed.Count == events.Count)
             await Task.Delay(RetrySchedule.BackoffMin, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return new BatchResult(postponed, dropped);
+    }
+
+    private async ValueTask<Outcome> AttemptUnlessCanceledAsync(HandlerEvent next, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await AttemptAsync(next, cancellationToken).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            return Outcome.Postponed;
+        }
     }
 
     private async ValueTask<Outcome> AttemptAsync(HandlerEvent next, CancellationToken cancellationToken)
@@ -125,8 +141,9 @@ internal sealed class HandlerCalls(IPresenceHandler handler, TimeProvider time, 
         }
 
         var schedule = retry?.Schedule ?? new RetrySchedule(time);
-        if (schedule.Next(isRejection: false) is not { } backoff)
+        if (next.IsLastAttempt || schedule.Next(isRejection: false) is not { } backoff)
         {
+            _retries.TryRemove(key, out _);
             Log(HandlerLog.EventDropped, next, error);
             return Outcome.Dropped;
         }

@@ -47,6 +47,9 @@ internal static partial class HandlerLog
     [LoggerMessage(5012, LogLevel.Error, "This node stopped with at least {Count} events undelivered to {Handler}, from shard {Shard}.")]
     public static partial void EventsLost(ILogger logger, int count, string handler, int shard);
 
+    [LoggerMessage(5013, LogLevel.Warning, "Too many events wait for retries of {Handler}. Those of each failing key are merged.")]
+    public static partial void WaitingEventsMerged(ILogger logger, string handler);
+
     [LoggerMessage(5004, LogLevel.Warning, "Handler {Handler} failed in ResetAsync. The call will be retried, and events wait for it.")]
     public static partial void ResetFailed(ILogger logger, Exception trace, string handler);
 

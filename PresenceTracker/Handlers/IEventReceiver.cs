@@ -21,6 +21,6 @@ internal interface IEventReceiver
 }
 
 /// <summary>The indexes of the events of a batch that were not delivered.</summary>
-/// <param name="Postponed">The events that must come again, at the start of the next batch.</param>
+/// <param name="Postponed">The events that must come again: each that a handler will retry, and the later ones of its key.</param>
 /// <param name="Dropped">The events whose retries have run out.</param>
 internal sealed record BatchResult(IReadOnlyList<int> Postponed, IReadOnlyList<int> Dropped);

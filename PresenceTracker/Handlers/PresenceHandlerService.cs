@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol.Reporting;
 using PresenceTracker.Subscriptions;
 
@@ -16,6 +17,9 @@ internal sealed class PresenceHandlerService(
 ) : IHostedLifecycleService, IDisposable
 {
     private readonly CancellationTokenSource _end = new();
+    private readonly CancellationTokenSource _lastAttempts = new();
+    private readonly LogThrottle _warnings = new(tracker.SystemClock);
+    private readonly List<HandlerCalls> _calls = [];
     private IReadOnlyList<EventReporter> _reporters = [];
     private Task _handling = Task.CompletedTask;
 
@@ -26,7 +30,7 @@ internal sealed class PresenceHandlerService(
         var subscriptions = (
             from handler in handlers
             where handler.Scope != PresenceHandlerScope.OneNode
-            let calls = new HandlerCalls(handler, tracker.SystemClock, logger)
+            let calls = CallsOf(handler)
             from shard in Enumerable.Range(0, tracker.Settings.ShardCount)
             select (handler.Scope, Calls: calls, Shard: shard, Subscribed: SubscribeAsync(handler.Scope, shard))
         ).ToList();
@@ -51,6 +55,10 @@ internal sealed class PresenceHandlerService(
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {
+        using var drainTime = new CancellationTokenSource(ReportingOptions.DrainTime, tracker.SystemClock);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(drainTime.Token, cancellationToken);
+        using var endsLastAttempts = deadline.Token.Register(_lastAttempts.Cancel);
+        _calls.ForEach(calls => calls.RetryNow());
         await _end.CancelAsync().ConfigureAwait(false);
 
         // The last node's leaves can take long. They continue until StoppedAsync, so that they do not use up other services' time.
@@ -79,7 +87,13 @@ internal sealed class PresenceHandlerService(
         await Task.WhenAll(_reporters.Select(reporter => reporter.StopAsync(cancellationToken))).ConfigureAwait(false);
 
     private EventReporter ReporterFor(IPresenceHandler handler) =>
-        new(tracker, ScopedHandler.TypeOf(handler).ToString(), new HandlerCalls(handler, tracker.SystemClock, logger), logger);
+        new(tracker, ScopedHandler.TypeOf(handler).ToString(), CallsOf(handler), logger);
+
+    private HandlerCalls CallsOf(IPresenceHandler handler)
+    {
+        _calls.Add(new HandlerCalls(handler, tracker.SystemClock, logger));
+        return _calls[^1];
+    }
 
     private async Task<ShardSubscription> SubscribeAsync(PresenceHandlerScope scope, int shard)
     {
@@ -100,7 +114,7 @@ internal sealed class PresenceHandlerService(
     /// <summary>Passes the events of one shard to one handler, until the host stops or the shard stays down.</summary>
     private async Task HandleAsync(PresenceHandlerScope scope, HandlerCalls calls, int shard, Task<ShardSubscription> subscribed)
     {
-        List<HandlerEvent> waiting = [];
+        var delivery = new ShardDelivery(calls, Math.Max(tracker.Settings.SubscriberQueue, 4 * WaitingEvents.KeysMax));
         try
         {
             var subscription = await subscribed.ConfigureAwait(false);
@@ -112,19 +126,28 @@ internal sealed class PresenceHandlerService(
             // First report this node's existing presences as joins. Compare addresses, because the id of a running node can change.
             var self = tracker.Self.Address;
             var known = new KnownPresences(scope == PresenceHandlerScope.OwnNode ? self : null);
-            waiting.AddRange(HandlerEvent.Joins(subscription.TakeSnapshot(), self));
-            while (waiting.Count > 0 || await subscription.WaitToReadAsync(_end.Token).ConfigureAwait(false))
+            delivery.AddRange(HandlerEvent.Joins(subscription.TakeSnapshot(), self));
+            while (delivery.Count > 0 || await subscription.WaitToReadAsync(_end.Token).ConfigureAwait(false))
             {
-                // Further events stay in the subscription, which handles an overflow.
-                while (waiting.Count < ReportingOptions.PostponedMax && subscription.TryRead(out var diff))
-                    waiting.AddRange(diff.Topics.SelectMany(topic => known.Apply(topic, EventsOf(topic, diff.At))));
+                await delivery.DeliverBatchAsync(TryRead, _end.Token).ConfigureAwait(false);
+                if (delivery.TakeMergedCount() > 0 && _warnings.ShouldLog(calls.Name))
+                    HandlerLog.WaitingEventsMerged(logger, calls.Name);
+                if (_end.IsCancellationRequested && delivery.AwaitsRetry)
+                    break;
+            }
 
-                var batch = waiting;
-                waiting = [];
-                var result = await calls.HandleAsync(batch, _end.Token).ConfigureAwait(false);
-                waiting.AddRange(result.Postponed.Select(index => batch[index]));
-                if (waiting.Count > 0)
-                    _end.Token.ThrowIfCancellationRequested();
+            // No other node repeats these events, so they get a last attempt. A call that has only been canceled has had its own.
+            var progresses = delivery.AwaitsRetry && calls.HadRetriesAtStop;
+            while (progresses && !_lastAttempts.IsCancellationRequested)
+                progresses = await delivery.DeliverBatchAsync(TryRead, _lastAttempts.Token).ConfigureAwait(false);
+
+            bool TryRead()
+            {
+                if (!subscription.TryRead(out var diff))
+                    return false;
+
+                delivery.AddRange(diff.Topics.SelectMany(topic => known.Apply(topic, EventsOf(topic, diff.At))));
+                return true;
             }
 
             IEnumerable<HandlerEvent> EventsOf(TopicDiff topic, DateTimeOffset at) =>
@@ -136,8 +159,9 @@ internal sealed class PresenceHandlerService(
             )
         {
             HandlerLog.Ended(logger, calls.Name, shard, error, tracker);
-            if (waiting.Count > 0)
-                HandlerLog.EventsLost(logger, waiting.Count, calls.Name, shard);
         }
+
+        if (delivery.Count > 0)
+            HandlerLog.EventsLost(logger, delivery.Count, calls.Name, shard);
     }
 }

@@ -6,6 +6,9 @@ namespace PresenceTracker.Subscriptions;
 /// <summary>What an application's event handler receives: a change, and whether it is the key's first join or last leave.</summary>
 internal readonly record struct HandlerEvent(PresenceEvent Change, KeyChange Key)
 {
+    /// <inheritdoc cref="KeyEvent.IsLastAttempt"/>
+    public bool IsLastAttempt { get; init; }
+
     // KeyEvent.Of finds the first joins and last leaves. Its time is 0, here and in Joins, because the private overload sets the real one.
     public static IEnumerable<HandlerEvent> Of(TopicDiff diff, DateTimeOffset at) =>
         IsInternal(diff.Topic) ? [] : KeyEvent.Of(diff, at: 0).Select(seen => Of(seen, at));
@@ -45,9 +48,14 @@ internal readonly record struct HandlerEvent(PresenceEvent Change, KeyChange Key
     /// <summary>Whether the tracker uses the topic for itself. Handlers receive no events of such a topic.</summary>
     public static bool IsInternal(string topic) => topic is ReservedTopics.Handlers or ReservedTopics.Bans;
 
-    private static HandlerEvent Of(KeyEvent seen, DateTimeOffset at)
+    /// <summary>The reverse of <see cref="ToKeyEvent"/>, for an event whose change has its time already.</summary>
+    public static HandlerEvent OfDated(KeyEvent seen)
     {
         var keyChange = seen.Change.Kind == PresenceEventKind.Joined ? KeyChange.Came : KeyChange.Went;
-        return new(seen.Change with { At = at }, seen.ChangesKey ? keyChange : KeyChange.None);
+        return new(seen.Change, seen.ChangesKey ? keyChange : KeyChange.None) { IsLastAttempt = seen.IsLastAttempt };
     }
+
+    public KeyEvent ToKeyEvent() => new(Change, Key != KeyChange.None, At: 0);
+
+    private static HandlerEvent Of(KeyEvent seen, DateTimeOffset at) => OfDated(seen with { Change = seen.Change with { At = at } });
 }

@@ -69,6 +69,61 @@ public sealed class HandlerRetryTests : VirtualHostsTest, IDisposable
     }
 
     [Theory]
+    [MemberData(nameof(Scopes))]
+    public async Task A_busy_key_that_always_fails_blocks_no_other_key_and_its_events_are_merged(PresenceHandlerScope scope)
+    {
+        var handler = new Handler(scope) { Fails = change => change.Presence.Key == "mallory" };
+        var tracker = (await StartAsync(handler)).Tracker;
+        var meta = Metas.From(new { text = new string('x', 2_000) });
+        var tabs = Enumerable.Range(0, 50).Select(n => new TrackRequest(Room, "mallory", Owner.Connection($"{n}"), meta)).ToList();
+
+        for (var round = 0; round < 80; round++)
+        {
+            await tracker.TrackManyAsync(tabs);
+            await tracker.TrackOrUpdateManyAsync([.. tabs.Select(tab => new TrackRequest(Room, tab.Key, tab.Owner, Meta.Empty))]);
+            await Time.RunAsync(tracker.RemoveAsync(tracker.List(Room)));
+            await VisitAsync(tracker, "ann");
+            await Time.AdvanceAsync(Seconds(0.1));
+        }
+
+        await tracker.TrackAsync(Room, "mallory", Tab);
+        await Time.AdvanceAsync(Seconds(1));
+        Assert.Equal(Enumerable.Range(0, 160).Select(index => index % 2 == 0 ? "ann Came" : "ann Went"), handler.Summary);
+
+        handler.Handled.Clear();
+        handler.Fails = _ => false;
+        await Time.AdvanceAsync(Seconds(11));
+        Assert.InRange(handler.Handled.Count, 3, 10_000);
+        HashSet<Presence> listed = [];
+        foreach (var (change, key) in handler.Handled)
+        {
+            Assert.True(change.Kind == PresenceEventKind.Joined || listed.Remove(change.Previous ?? change.Presence));
+            Assert.Equal(change.Kind == PresenceEventKind.Joined && listed.Count == 0, key == KeyChange.Came);
+            Assert.True(change.Kind == PresenceEventKind.Left || listed.Add(change.Presence));
+            Assert.Equal(listed.Count == 0, key == KeyChange.Went);
+        }
+
+        Assert.Equal(Tab.Id, Assert.Single(listed).Owner);
+    }
+
+    [Theory]
+    [MemberData(nameof(Scopes))]
+    public async Task Events_that_wait_for_a_retry_get_a_last_attempt_when_the_host_stops(PresenceHandlerScope scope)
+    {
+        var handler = new Handler(scope) { Fails = _ => true };
+        var host = await StartAsync(handler);
+        await VisitAsync(host.Tracker, "ann");
+
+        // The backoff is then longer than the shutdown.
+        await Time.UntilAsync(() => handler.Failed.Count == 7);
+        handler.Fails = _ => false;
+        await Time.RunAsync(host.StopAsync());
+
+        Assert.Equal(["ann Came", "ann Went"], handler.Summary);
+        Assert.DoesNotContain(_log.Entries, entry => entry.Text.Contains("undelivered", StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData(PresenceHandlerScope.EveryNode, "ann Went")]
     [InlineData(PresenceHandlerScope.OneNode, "ann Went", "ann Went")]
     [Trait(Suite.Name, Suite.Slow)]
@@ -203,6 +258,7 @@ public sealed class HandlerRetryTests : VirtualHostsTest, IDisposable
 
         public ValueTask HandleAsync(PresenceEvent change, KeyChange key, CancellationToken cancellationToken)
         {
+            cancellationToken.ThrowIfCancellationRequested();
             if (Fails(change))
             {
                 Failed.Enqueue(change);
