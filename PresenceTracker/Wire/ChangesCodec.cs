@@ -156,7 +156,7 @@ internal static class ChangesCodec
             LoginStamp = (ulong)entry.LoginStamp,
         };
         if (entry.Term > 0)
-            encoded.Stamps = LeaseCodec.Encode(entry.Stamps);
+            encoded.Stamps = LeaseFields.Encode(entry.Stamps);
         if (entry.Attempt is { Client: not 0 } attempt) // Identifies the connection of a client that has an ID.
         {
             var bytes = new byte[ClientAttempt.Bytes];
@@ -248,7 +248,7 @@ internal static class ChangesCodec
             LoginStamp = (long)loginStamp,
             Attempt = attempt,
             Place = fields.Has(Schema.Entry.PlaceFieldNumber) ? DecodePlace(fields.Bytes(Schema.Entry.PlaceFieldNumber), term) : default,
-            Stamps = LeaseCodec.DecodeStamps(fields.Bytes(Schema.Entry.StampsFieldNumber)),
+            Stamps = LeaseFields.DecodeStamps(fields.Bytes(Schema.Entry.StampsFieldNumber)),
         };
     }
 

@@ -61,23 +61,23 @@ internal static class HandoverCodec
             Since = (uint)lease.Since,
             IsInvisible = lease.IsInvisible,
             Ref = lease.Ref ?? "",
-            Stamps = LeaseCodec.Encode(lease.Stamps),
+            Stamps = LeaseFields.Encode(lease.Stamps),
         };
 
     private static Offer DecodeOffer(in FieldIndex fields) =>
         new(
             fields.Number(Schema.Offer.TokenFieldNumber),
             NamesCodec.DecodeShard(fields, Schema.Offer.ShardFieldNumber),
-            LeaseCodec.DecodeTime(fields.Number(Schema.Offer.UntilFieldNumber)),
+            LeaseFields.DecodeTime(fields.Number(Schema.Offer.UntilFieldNumber)),
             fields.All(Schema.Offer.LeasesFieldNumber, WireLimits.LeaseCallsMax, DecodeLease)
         );
 
     private static OfferedLease DecodeLease(in FieldIndex fields) =>
         new(
-            LeaseCodec.DecodeId(fields, LeaseCodec.DecodeOwner(fields)),
+            LeaseCodec.DecodeId(fields),
             ChangesCodec.DecodeMeta(fields.Bytes(Schema.OfferedLease.MetaFieldNumber, "a lease", "meta")),
             TimeSpan.FromMilliseconds(fields.Number(Schema.OfferedLease.DurationMsFieldNumber, 1, DurationMsMax, "a duration in ms")),
-            LeaseCodec.DecodeTime(fields.Number(Schema.OfferedLease.ExpiresAtFieldNumber)),
+            LeaseFields.DecodeTime(fields.Number(Schema.OfferedLease.ExpiresAtFieldNumber)),
             fields.Number(Schema.OfferedLease.TermFieldNumber, 1, int.MaxValue, "a term")
         )
         {
@@ -86,7 +86,7 @@ internal static class HandoverCodec
                 fields.Number(Schema.OfferedLease.LeaveGraceMsFieldNumber, 0, LeaveGraceMsMax, "a leave grace in ms")
             ),
             Since = (long)Math.Min(fields.Number(Schema.OfferedLease.SinceFieldNumber), uint.MaxValue),
-            Stamps = LeaseCodec.DecodeStamps(fields.Bytes(Schema.OfferedLease.StampsFieldNumber)),
+            Stamps = LeaseFields.DecodeStamps(fields.Bytes(Schema.OfferedLease.StampsFieldNumber)),
             IsInvisible = fields.Flag(Schema.OfferedLease.IsInvisibleFieldNumber),
             Ref = fields.Text(Schema.OfferedLease.RefFieldNumber, WireLimits.RefBytesMax, "a ref") is { Length: > 0 } kept ? kept : null,
         };
@@ -96,7 +96,7 @@ internal static class HandoverCodec
             fields.Number(Schema.OfferAnswer.TokenFieldNumber),
             DecodeReplica(fields, Schema.OfferAnswer.ReplicaFieldNumber),
             fields.Number(Schema.OfferAnswer.ContextFieldNumber),
-            LeaseCodec.DecodeTime(fields.Number(Schema.OfferAnswer.ClockFieldNumber)),
+            LeaseFields.DecodeTime(fields.Number(Schema.OfferAnswer.ClockFieldNumber)),
             fields.Flag(Schema.OfferAnswer.IsStoppingFieldNumber)
         );
 

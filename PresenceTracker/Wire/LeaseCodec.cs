@@ -1,9 +1,7 @@
-using System.Buffers.Binary;
 using Google.Protobuf;
 using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Replication;
-using PresenceTracker.Protocol.Time;
 using static PresenceTracker.Protocol.Leases.LeaseMessage;
 
 namespace PresenceTracker.Wire;
@@ -53,14 +51,14 @@ internal static class LeaseCodec
             fields.All(Schema.LeaseRequest.CallsFieldNumber, WireLimits.LeaseCallsMax, DecodeCall)
         )
         {
-            Clock = DecodeStamp(fields.Number(Schema.LeaseRequest.ClockFieldNumber)),
+            Clock = LeaseFields.Stamp(fields, Schema.LeaseRequest.ClockFieldNumber),
         };
 
     private static LeaseAnswer DecodeAnswer(in FieldIndex fields) =>
         new(
             fields.Number(Schema.LeaseAnswer.TokenFieldNumber),
             fields.All(Schema.LeaseAnswer.ResultsFieldNumber, WireLimits.LeaseCallsMax, DecodeResult),
-            DecodeStamp(fields.Number(Schema.LeaseAnswer.ClockFieldNumber))
+            LeaseFields.Stamp(fields, Schema.LeaseAnswer.ClockFieldNumber)
         );
 
     private static HolderRequest DecodeHolderRequest(in FieldIndex fields) =>
@@ -68,22 +66,17 @@ internal static class LeaseCodec
             fields.Number(Schema.HolderRequest.TokenFieldNumber),
             new HolderCall(
                 (HolderAction)fields.Number(Schema.HolderRequest.ActionFieldNumber, 0, (int)HolderAction.Disconnect, "an action"),
-                fields.All(Schema.HolderRequest.PresencesFieldNumber, WireLimits.LeaseCallsMax, (in id) => DecodeId(id, DecodeOwner(id))),
-                fields.Text(Schema.HolderRequest.TextFieldNumber, WireLimits.RemovalTextBytesMax, "the reason of a removal")
+                fields.All(Schema.HolderRequest.PresencesFieldNumber, WireLimits.LeaseCallsMax, DecodeId),
+                LeaseFields.Reason(fields, Schema.HolderRequest.TextFieldNumber)
             )
             {
-                Began = DecodeStamp(fields.Number(Schema.HolderRequest.BeganFieldNumber)),
+                Began = LeaseFields.Stamp(fields, Schema.HolderRequest.BeganFieldNumber),
             }
         );
 
-    // The topic, key and owner have the same field numbers in LeaseCall, HeldPresence and OfferedLease.
-    public static string DecodeOwner(in FieldIndex fields) =>
-        fields.Text(Schema.LeaseCall.OwnerFieldNumber, WireLimits.OwnerBytesMax, "an owner");
-
-    public static PresenceId DecodeId(in FieldIndex fields, string owner)
+    public static PresenceId DecodeId(in FieldIndex fields)
     {
-        var topic = fields.Text(Schema.LeaseCall.TopicFieldNumber, WireLimits.TopicBytesMax, "a topic");
-        var key = fields.Text(Schema.LeaseCall.KeyFieldNumber, WireLimits.KeyBytesMax, "a key");
+        var (topic, key, owner) = LeaseFields.Names(fields);
         return new(Required(topic, "topic"), Required(key, "key"), Required(owner, "owner"));
 
         static string Required(string text, string name) => text.Length > 0 ? text : throw NamesCodec.Missing("a call", name);
@@ -141,7 +134,7 @@ internal static class LeaseCodec
 
     public static LeaseCall DecodeCall(in FieldIndex fields)
     {
-        var owner = DecodeOwner(fields);
+        var id = DecodeId(fields);
         var isInvisible = fields.Flag(Schema.LeaseCall.InvisibleDurationMsFieldNumber);
         var duration = fields.Number(
             isInvisible ? Schema.LeaseCall.InvisibleDurationMsFieldNumber : Schema.LeaseCall.DurationMsFieldNumber,
@@ -153,7 +146,7 @@ internal static class LeaseCodec
         var isUpdate = fields.Flag(Schema.LeaseCall.UpdateOnlyFieldNumber);
 
         // A peer must not use a lease call to end a presence that an actor or a connection owns.
-        if (!Owner.LeaseOwner.IsId(owner))
+        if (!Owner.LeaseOwner.IsId(id.Owner))
         {
             throw new WireFormatException("a lease call for an owner that is not a lease");
         }
@@ -168,7 +161,6 @@ internal static class LeaseCodec
             throw new WireFormatException("the duration of a lease is below its minimum");
         }
 
-        var id = DecodeId(fields, owner);
         LeaseCall call =
             duration == 0 ? new LeaseCall.End(id)
             : isUpdate
@@ -179,43 +171,11 @@ internal static class LeaseCodec
                 )
             : new LeaseCall.Renewal(id, TimeSpan.FromMilliseconds(duration), meta)
             {
-                Until = OptionalStamp(fields, Schema.LeaseCall.RenewUntilFieldNumber),
+                Until = LeaseFields.OptionalStamp(fields, Schema.LeaseCall.RenewUntilFieldNumber),
                 IsInvisible = isInvisible || fields.Flag(Schema.LeaseCall.MakeVisibleFieldNumber) ? isInvisible : null,
                 Since = (long)Math.Min(fields.Number(Schema.LeaseCall.SinceFieldNumber), uint.MaxValue),
             };
-        return call with { NotAfter = OptionalStamp(fields, Schema.LeaseCall.NotAfterFieldNumber) };
-    }
-
-    private static LeaseStamp? OptionalStamp(in FieldIndex fields, int field) =>
-        fields.OptionalNumber(field) is { } ticks ? DecodeStamp(ticks) : null;
-
-    public static LeaseStamp DecodeStamp(ulong ticks) =>
-        ticks <= (ulong)LeaseClock.StampMax.Ticks ? new LeaseStamp((long)ticks) : throw new WireFormatException("a stamp is out of range");
-
-    public static MonotonicTime DecodeTime(ulong ticks) =>
-        ticks <= long.MaxValue ? new MonotonicTime((long)ticks) : throw new WireFormatException("a timestamp is out of range");
-
-    public static ByteString Encode(LeaseStamps stamps)
-    {
-        Span<byte> bytes = stackalloc byte[LeaseStamps.Bytes];
-        stamps.Write(bytes);
-        return stamps == default
-            ? ByteString.Empty
-            : ByteString.CopyFrom(stamps == LeaseStamps.All(stamps.Renewal) ? bytes[..sizeof(long)] : bytes);
-    }
-
-    public static LeaseStamps DecodeStamps(ReadOnlySpan<byte> bytes)
-    {
-        var stamps = bytes.Length switch
-        {
-            0 => default,
-            sizeof(long) => LeaseStamps.All(new LeaseStamp(BinaryPrimitives.ReadInt64LittleEndian(bytes))),
-            LeaseStamps.Bytes => LeaseStamps.Read(bytes),
-            _ => throw new WireFormatException($"the stamps of a lease have {bytes.Length} bytes"),
-        };
-        return stamps.Covers(default) && stamps.Latest <= LeaseClock.StampMax
-            ? stamps
-            : throw new WireFormatException("a stamp is out of range");
+        return call with { NotAfter = LeaseFields.OptionalStamp(fields, Schema.LeaseCall.NotAfterFieldNumber) };
     }
 
     public static TrackResult DecodeResult(in FieldIndex fields)

@@ -90,7 +90,7 @@ internal static class MembershipCodec
     }
 
     /// <summary>Decodes the sender's lease clock, which has the same field number in every message that contains it.</summary>
-    public static LeaseStamp DecodeClock(in FieldIndex fields) => LeaseCodec.DecodeStamp(fields.Fixed64(Schema.Ping.ClockFieldNumber));
+    public static LeaseStamp DecodeClock(in FieldIndex fields) => LeaseFields.DecodeStamp(fields.Fixed64(Schema.Ping.ClockFieldNumber));
 
     // The node has the same field number in Leaving and RemovalNotice.
     private static NodeId DecodeNode(in FieldIndex fields, string name) =>

@@ -43,14 +43,14 @@ internal static class RemovalCodec
         new(
             CheckNumber(fields.Number(Schema.RemovalRequest.FirstFieldNumber)),
             fields.All(Schema.RemovalRequest.RecordsFieldNumber, RecordsMax, DecodeRecord),
-            LeaseCodec.DecodeStamp(fields.Number(Schema.RemovalRequest.ClockFieldNumber))
+            LeaseFields.Stamp(fields, Schema.RemovalRequest.ClockFieldNumber)
         );
 
     private static RemovalAnswer DecodeAnswer(in FieldIndex fields) =>
         new(
             CheckNumber(fields.Number(Schema.RemovalAnswer.FirstFieldNumber)),
             fields.All(Schema.RemovalAnswer.ResultsFieldNumber, RecordsMax, DecodeCount),
-            LeaseCodec.DecodeStamp(fields.Number(Schema.RemovalAnswer.ClockFieldNumber))
+            LeaseFields.Stamp(fields, Schema.RemovalAnswer.ClockFieldNumber)
         );
 
     private static int DecodeCount(in FieldIndex fields) =>
@@ -58,16 +58,13 @@ internal static class RemovalCodec
 
     private static RemovalCall DecodeRecord(in FieldIndex fields)
     {
-        var filter = new RemovalFilter(
-            NameOrAny(fields.Text(Schema.RemovalCall.TopicFieldNumber, WireLimits.TopicBytesMax, "a topic")),
-            NameOrAny(fields.Text(Schema.RemovalCall.KeyFieldNumber, WireLimits.KeyBytesMax, "a key")),
-            NameOrAny(fields.Text(Schema.RemovalCall.OwnerFieldNumber, WireLimits.OwnerBytesMax, "an owner"))
-        );
+        var (topic, key, owner) = LeaseFields.Names(fields);
+        var filter = new RemovalFilter(NameOrAny(topic), NameOrAny(key), NameOrAny(owner));
         return new RemovalCall(
             filter != default ? filter : throw new WireFormatException("a removal without a topic, a key or an owner"),
             fields.Flag(Schema.RemovalCall.DisconnectsFieldNumber),
-            fields.Text(Schema.RemovalCall.ReasonFieldNumber, WireLimits.RemovalTextBytesMax, "the reason of a removal"),
-            LeaseCodec.DecodeStamp(fields.Number(Schema.RemovalCall.BeganFieldNumber))
+            LeaseFields.Reason(fields, Schema.RemovalCall.ReasonFieldNumber),
+            LeaseFields.Stamp(fields, Schema.RemovalCall.BeganFieldNumber)
         )
         {
             IsAwaited = fields.Flag(Schema.RemovalCall.IsAwaitedFieldNumber),

@@ -194,7 +194,7 @@ public sealed class HostileBytesTests : IDisposable
         [
             (Call(owner: "connection:c", duration: 0), "a lease call for an owner that is not a lease"),
             (Call(owner: "actor:/user/a#1"), "a lease call for an owner that is not a lease"),
-            (Call(owner: ""), "a lease call for an owner that is not a lease"),
+            (Call(owner: ""), "a call without its owner"),
             (Call(topic: ""), "a call without its topic"),
             (Call(key: ""), "a call without its key"),
             (Call(duration: 999), "the duration of a lease is below its minimum"),
