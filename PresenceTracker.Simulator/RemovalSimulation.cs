@@ -18,6 +18,7 @@ internal sealed class RemovalSimulation
     private readonly RemovalFault _fault;
     private readonly SimulatedCluster _cluster;
     private readonly List<RemovedUser> _users = [];
+    private SimulatedNode? _remover;
 
     private RemovalSimulation(ulong seed, bool isTraced, TextWriter? trace)
     {
@@ -45,6 +46,9 @@ internal sealed class RemovalSimulation
 
         /// <summary>A node that has missed removals hands its leases over, and leaves.</summary>
         Handover,
+
+        /// <summary>The node that has taken the removals crashes before the one that has missed them returns.</summary>
+        CalledNodeLost,
     }
 
     /// <param name="trace">Receives the trace. If null, the trace is only hashed.</param>
@@ -61,12 +65,19 @@ internal sealed class RemovalSimulation
             RunUntil(() => nodes.TrueForAll(node => node.IsReady), "all nodes are ready");
             _cluster.Events.Advance(Seconds(5));
 
+            // The node that will crash tracks nothing.
+            if (_fault == RemovalFault.CalledNodeLost)
+                nodes.Remove(_remover = nodes[1]);
+
             // A node that is about to leave keeps only leases, and takes no call after the first.
             var callable = _fault == RemovalFault.Handover ? nodes[1..] : nodes;
             for (var number = 0; number < Users; number++)
             {
                 _users.Add(
                     new RemovedUser(_cluster, $"user{number}", () => _prng.Pick(callable.FindAll(node => !node.IsPaused)), _prng.Fork())
+                    {
+                        Remover = () => _remover,
+                    }
                 );
                 _users[^1].SignIn(_prng.Pick(nodes), isLease: _fault == RemovalFault.Handover || _prng.Chance(0.5));
             }
@@ -85,7 +96,7 @@ internal sealed class RemovalSimulation
             _cluster.Events.Advance(duration + Seconds(1));
             RunUntil(() => _users.TrueForAll(user => user.IsDone), "all calls have returned");
             RunUntil(() => _cluster.Running.All(IsConnected), "all nodes are up");
-            _cluster.Events.Advance(Seconds(8));
+            _cluster.Events.Advance(Seconds(_fault == RemovalFault.CalledNodeLost ? 30 : 8));
             _users.ForEach(user => user.Check());
         });
         _cluster.Coverage.Add($"removals: {_fault}");
@@ -117,6 +128,12 @@ internal sealed class RemovalSimulation
             case RemovalFault.Handover:
                 Block(node, nodes[1], duration + Seconds(10));
                 _cluster.Events.After(duration + Seconds(_prng.Between(0, 0.3)), () => node.HandOverLeases(then: node.Leave));
+                break;
+            case RemovalFault.CalledNodeLost:
+                var called = _remover!;
+                Block(node, called, duration + Seconds(10));
+                _cluster.Events.After(duration, () => _remover = null);
+                _cluster.Events.After(duration + Seconds(3), () => called.End("crash"));
                 break;
         }
     }

@@ -14,17 +14,8 @@ public sealed partial class Tracker
     public const string HandlersTopic = ReservedTopics.Handlers;
 
     /// <summary>A sentence that explains why <see cref="IsReady"/> is false, or null if the node is ready.</summary>
-    public string? WhyNotReady =>
-        IsReady ? null
-        : Lifecycle.Terminated.IsCompletedSuccessfully ? $"The node has stopped: {Lifecycle.Terminated.Result}."
-        : Lifecycle.Withdrawn.IsCompleted ? "The node is stopping, and is waiting for the application's requests and services."
-        : Lifecycle.IsDraining ? "The node is stopping, and is draining its connections."
-        : Ready.IsCompletedSuccessfully ? "Some topics are unavailable because their shard crashed repeatedly. Restart the node."
-        : IsTransportFailing ? $"The node is not connected to {Settings.Transport!.Name}. The node's log has the cause."
-        : _runtime.PeerWait.Reason is { } waiting ? waiting
-        : IsStoreFailing && !_runtime.Bans.Loaded.Task.IsCompleted
-            ? "The node cannot load the bans from its store or from another node. The node's log has the cause."
-        : "The node is joining its cluster, or catching up with it.";
+    /// <remarks>It contains no addresses, so you can return it from a public readiness endpoint.</remarks>
+    public string? WhyNotReady => ExplainNotReady(namesPeers: false);
 
     /// <summary>Whether this node has a store and cannot use it at the moment. Presences are not affected.</summary>
     internal bool IsStoreFailing => _runtime.StoreHealth.IsFailing;
@@ -81,7 +72,10 @@ public sealed partial class Tracker
     /// Ends the specified presences, regardless of their owners and nodes. Subscribers see them leave with
     /// <see cref="LeaveReason.Removed"/>.
     /// </summary>
-    /// <remarks>The owner can track a presence again. The next renewal of a lease does so.</remarks>
+    /// <remarks>
+    /// A node that is unreachable applies the removal when it returns within 20 minutes. The owner can track a presence again. The next
+    /// renewal of a lease does so.
+    /// </remarks>
     /// <param name="presences">Presences from a read such as <see cref="List(string)"/>. They end even if their metas changed.</param>
     /// <param name="reason">At most 256 bytes of UTF-8. Subscribers get it as <see cref="PresenceEvent.ReasonText"/>.</param>
     /// <param name="disconnect">Whether to also close the connections that own the presences. See <see cref="ConnectionRemoved"/>.</param>
@@ -96,7 +90,8 @@ public sealed partial class Tracker
         ArgumentNullException.ThrowIfNull(presences);
         CheckReason(reason);
         var action = disconnect ? HolderAction.Disconnect : HolderAction.Remove;
-        return await _leases.SendToHoldersAsync(action, presences, reason, cancellationToken).ConfigureAwait(false);
+        var call = new HolderCall(action, [], reason) { Began = LeaseClock.Next(), IsRemembered = true };
+        return await _leases.SendToHoldersAsync(call, presences, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -164,6 +159,20 @@ public sealed partial class Tracker
     /// <exception cref="LimitExceededException">Too many calls are waiting for other nodes.</exception>
     public Task<HoldersResult> RefreshAsync(string key, CancellationToken cancellationToken = default) =>
         _leases.SendToHoldersAsync(HolderAction.Refresh, GetByKey(key), text: "", cancellationToken);
+
+    /// <summary>Like <see cref="WhyNotReady"/>.</summary>
+    /// <param name="namesPeers">Whether to name the nodes or lookups that this node waits for. Those are not for anonymous callers.</param>
+    internal string? ExplainNotReady(bool namesPeers) =>
+        IsReady ? null
+        : Lifecycle.Terminated.IsCompletedSuccessfully ? $"The node has stopped: {Lifecycle.Terminated.Result}."
+        : Lifecycle.Withdrawn.IsCompleted ? "The node is stopping, and is waiting for the application's requests and services."
+        : Lifecycle.IsDraining ? "The node is stopping, and is draining its connections."
+        : Ready.IsCompletedSuccessfully ? "Some topics are unavailable because their shard crashed repeatedly. Restart the node."
+        : IsTransportFailing ? $"The node is not connected to {Settings.Transport!.Name}. The node's log has the cause."
+        : (namesPeers ? _runtime.PeerWait.Reason : _runtime.PeerWait.PublicReason) is { } waiting ? waiting
+        : IsStoreFailing && !_runtime.Bans.Loaded.Task.IsCompleted
+            ? "The node cannot load the bans from its store or from another node. The node's log has the cause."
+        : "The node is joining its cluster, or catching up with it.";
 
     /// <summary>Ends the matching presences on all nodes. The token ends only the caller's wait.</summary>
     /// <param name="disconnect">Whether their connections close. With only a key as the filter, all of that user's connections do.</param>

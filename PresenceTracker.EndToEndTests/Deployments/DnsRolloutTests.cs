@@ -108,7 +108,10 @@ public sealed class DnsRolloutTests : IAsyncLifetime
         var variables = Regex
             .Matches(Repository.Read("packaging", file), @"(PRESENCE_DISCOVERY_DNS)(?:, value)?: ""?([\w:-]+)")
             .ToDictionary(match => match.Groups[1].Value, match => match.Groups[2].Value);
-        var options = new HostProcessOptions(5000, NodePort, Seeds: [], "--insecure") { Variables = variables };
+        var options = new HostProcessOptions(5000, NodePort, Seeds: [], "--insecure", "--api-key", new string('k', 32))
+        {
+            Variables = variables,
+        };
         var machines = indexes.Select(index => _network.All[index]);
         return [.. machines.Select(machine => _cluster.Launch(options with { Namespace = machine.Name, Address = machine.Address }))];
     }

@@ -2,6 +2,7 @@ using System.Text.Json.Serialization;
 using PresenceTracker.Host.Http;
 using PresenceTracker.Host.Settings;
 using PresenceTracker.Host.Tokens;
+using PresenceTracker.SignalR.Http;
 
 namespace PresenceTracker.Host.Monitoring;
 
@@ -14,10 +15,7 @@ internal static class HealthEndpoints
         var keys = endpoints.ServiceProvider.GetService<PublicKeys>();
         var hasStore = endpoints.ServiceProvider.GetRequiredService<HostSettings>().Node.Store is not null;
         var live = () => TypedResults.Ok(new Liveness("live"));
-        var ready = (Tracker tracker) =>
-            (keys?.WhyNotLoaded ?? tracker.WhyNotReady) is { } reason
-                ? (IResult)HostProblems.Of(StatusCodes.Status503ServiceUnavailable, PresenceErrorCode.Unavailable, reason)
-                : TypedResults.Ok(new Readiness("ready", Quarantined(tracker), StoreStatus(tracker), RedisStatus(tracker)));
+        var ready = (HttpContext context) => Check(new ApiRequest(context));
         health.MapGet("live", live).WithName("Live").WithSummary("Returns 200 while the process is running.");
         health
             .MapGet("ready", ready)
@@ -30,6 +28,17 @@ internal static class HealthEndpoints
         health.MapMethods("live", [HttpMethods.Head], live).ExcludeFromDescription();
         health.MapMethods("ready", [HttpMethods.Head], ready).ExcludeFromDescription();
 
+        // The probes are public, so only a caller with the API key gets the addresses of other nodes.
+        IResult Check(ApiRequest request)
+        {
+            if ((keys?.WhyNotLoaded ?? request.WhyNotReady) is { } reason)
+                return HostProblems.Of(StatusCodes.Status503ServiceUnavailable, PresenceErrorCode.Unavailable, reason);
+
+            var (tracker, quarantined) = (request.Tracker, Quarantined(request.Tracker));
+            var shown = request.HasApiKey ? quarantined : null;
+            return TypedResults.Ok(new Readiness("ready", quarantined.Count, shown, StoreStatus(tracker), RedisStatus(tracker)));
+        }
+
         string? StoreStatus(Tracker tracker) => hasStore ? StatusOf(tracker.IsStoreFailing) : null;
     }
 
@@ -39,14 +48,15 @@ internal static class HealthEndpoints
     private static string StatusOf(bool isFailing) => isFailing ? "failing" : "ok";
 
     // A quarantined peer is reported but does not affect readiness, because this node can still serve requests.
-    private static IEnumerable<string> Quarantined(Tracker tracker) =>
-        tracker.Nodes.Where(node => node.IsQuarantined).Select(node => node.Node.Address);
+    private static List<string> Quarantined(Tracker tracker) =>
+        [.. tracker.Nodes.Where(node => node.IsQuarantined).Select(node => node.Node.Address)];
 
     private sealed record Liveness(string Status);
 
     private sealed record Readiness(
         string Status,
-        IEnumerable<string> Quarantined,
+        int QuarantinedCount,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IEnumerable<string>? Quarantined = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Store = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redis = null
     );

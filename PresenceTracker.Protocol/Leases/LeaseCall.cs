@@ -91,6 +91,9 @@ internal sealed record HolderCall(HolderAction Action, ImmutableArray<PresenceId
     /// <summary>When the call began. A lease that was renewed later is not removed.</summary>
     internal LeaseStamp Began { get; init; }
 
+    /// <summary>Whether a holder that does not answer gets the removal when it returns. Only the called node knows this.</summary>
+    internal bool IsRemembered { get; init; }
+
     /// <summary>Returns the operations that the holder carries out, one for each id.</summary>
     /// <param name="nextRef">Returns a ref that no presence has yet.</param>
     /// <param name="isLocal">Whether the call began on this node, so that there is no clock error to allow for.</param>

@@ -211,6 +211,12 @@ internal sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCou
             }
             else if (--waiting == 0)
             {
+                if (!isRejected && step.HolderCall is { IsRemembered: true } removal)
+                {
+                    var missed = step.Calls.Where((_, index) => step.Answers[index] is null);
+                    Removals.RememberMissed(removal, missed.Select(one => (one.Holder, one.Call.Id)), context);
+                }
+
                 if (isRejected)
                     forwarded.Reject(options.OutstandingMax);
                 else

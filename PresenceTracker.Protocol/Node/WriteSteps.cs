@@ -59,7 +59,7 @@ internal sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnum
             from node in live.Except(held.Select(index => presences[index].Node))
             from index in held
             select (index, node, CallFor(presences[index]));
-        if (WriteStep.AtHolders.Of(calls, holderCall with { Action = HolderAction.Remove }) is not { } atAll)
+        if (WriteStep.AtHolders.Of(calls, holderCall with { Action = HolderAction.Remove, IsRemembered = false }) is not { } atAll)
             yield break;
 
         yield return atAll;

@@ -67,9 +67,15 @@ internal sealed class RemovalBatch(List<DueRemoval> removals, Action<ILookup<int
             foreach (var own in matching.Select(presence => set.GetLocal(presence.Id)).OfType<Presence>().Distinct())
             {
                 if (core.BeginningOf(own) < cutoff)
+                {
                     ends.Add((index, own, EndOf(own, record, cutoff)));
-                else
-                    found.Add((index, own, RemovalFate.Later));
+                    continue;
+                }
+
+                // The node that takes a lease over must spare it too, and does not know how far this node's clock was behind.
+                if (cutoff < record.Began)
+                    core.Leases.DateAfter(own.Id, record.Began);
+                found.Add((index, own, RemovalFate.Later));
             }
 
             // Without a local presence, the operation ends the leave grace of a lost node's, and denies one to a node that is lost next.

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Removals;
 
-/// <summary>The latest removals of this node's callers, numbered from 1, up to a number and an age.</summary>
+/// <summary>The latest removals that this node sends, numbered from 1, up to a number and an age.</summary>
 internal sealed class RemovalLog(int max, TimeSpan keptFor)
 {
     private readonly LookupTable<ulong, (RemovalCall Record, MonotonicTime AddedAt)> _records = new();
@@ -12,6 +12,8 @@ internal sealed class RemovalLog(int max, TimeSpan keptFor)
 
     /// <summary>Whether the next record displaces the oldest.</summary>
     public bool IsFull => _records.Count >= max;
+
+    public int Room => max - _records.Count;
 
     /// <returns>The record's number.</returns>
     public ulong Add(RemovalCall record, MonotonicTime now)

@@ -3,12 +3,15 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Removals;
 
 /// <summary>What <see cref="RemovalsPart"/> knows about another process, until membership removes it.</summary>
-internal sealed class RemovalPeer(NodeRecord record)
+internal sealed class RemovalPeer(NodeRecord record, LeaseStamp metAt)
 {
     private const uint FirstReleaseWithRecords = 14;
 
     public NodeId Node { get; set; } = record.Node;
 
+    public LeaseStamp MetAt => metAt;
+
+    /// <summary>Also true once it has been removed.</summary>
     public bool IsDown { get; set; }
 
     public bool ReadsRecords { get; } = Reads(record);

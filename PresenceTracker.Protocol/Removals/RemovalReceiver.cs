@@ -5,13 +5,26 @@ namespace PresenceTracker.Protocol.Removals;
 
 /// <summary>Applies the removals of all nodes to this one, each once.</summary>
 /// <param name="answerWait">How long a caller waits for a node.</param>
-internal sealed class RemovalReceiver(LeaseClock clock, RememberedRemovals remembered, TimeSpan answerWait)
+internal sealed class RemovalReceiver(LeaseClock clock, RememberedRemovals remembered, RemovalCopies copies, TimeSpan answerWait)
 {
+    // A node can learn of a peer through others, before a message has moved its clock to that peer's time.
+    private static readonly TimeSpan AlignmentTime = TimeSpan.FromSeconds(10);
+
     /// <summary>0 until the shards have started.</summary>
     public int ShardCount { get; set; }
 
-    public void ApplyOwn(RemovalCall record, Action<IEnumerable<(Presence Presence, RemovalFate Fate)>> completed, IPartContext context) =>
+    public void ApplyOwn(RemovalCall record, Action<IEnumerable<(Presence Presence, RemovalFate Fate)>> completed, IPartContext context)
+    {
+        copies.TryAdd(record, from: null);
         Apply(from: null, [new DueRemoval(record, record.Began, IsPrompt: true)], found => completed(found[0]), context);
+    }
+
+    /// <summary>Applies removals of this node for which no caller waits.</summary>
+    public void ApplyOwn(List<RemovalCall> records, IPartContext context)
+    {
+        records.ForEach(record => copies.TryAdd(record, from: null));
+        Apply(from: null, records.ConvertAll(record => new DueRemoval(record, record.Began, IsPrompt: false)), _ => { }, context);
+    }
 
     public void Serve(RemovalPeer peer, RemovalMessage.RemovalRequest request, IPartContext context)
     {
@@ -22,18 +35,21 @@ internal sealed class RemovalReceiver(LeaseClock clock, RememberedRemovals remem
         var (first, records, _) = request;
         var repeated = peer.Received < first ? 0 : (int)Math.Min(peer.Received - first + 1, (ulong)records.Length);
         var arrival = clock.Next();
-        var fresh = records.Skip(repeated).Select(record => Due(record, arrival)).ToList();
+
+        // Another node may have passed a removal on already.
+        var fresh = records
+            .Select((record, index) => (Index: index, Due: Due(record, arrival, peer)))
+            .Skip(repeated)
+            .Where(one => copies.TryAdd(one.Due.Record, peer) || one.Due.IsPrompt)
+            .ToList();
         (peer.IsBeingServed, peer.Received) = (true, Math.Max(peer.Received, first + (ulong)records.Length - 1));
-        Apply(peer.Node, fresh, Answer, context);
+        Apply(peer.Node, fresh.ConvertAll(one => one.Due), Answer, context);
 
         void Answer(ILookup<int, (Presence Presence, RemovalFate Fate)> found)
         {
-            var counts = records.Select(
-                (_, index) =>
-                    index < repeated
-                        ? EarlierCount(first + (ulong)index)
-                        : found[index - repeated].Count(one => one.Fate == RemovalFate.Ended)
-            );
+            var counts = records.Select((_, index) => EarlierCount(first + (ulong)index)).ToArray();
+            foreach (var (position, (index, _)) in fresh.Index())
+                counts[index] = found[position].Count(one => one.Fate == RemovalFate.Ended);
             var answer = new RemovalMessage.RemovalAnswer(first, [.. counts], clock.Next());
             (peer.IsBeingServed, peer.LastAnswer) = (false, fresh.Count > 0 ? answer : peer.LastAnswer);
             clock.Share();
@@ -47,12 +63,15 @@ internal sealed class RemovalReceiver(LeaseClock clock, RememberedRemovals remem
     }
 
     // While the caller waits, a removal counts from its arrival, as a lease call does, so that no clock error spares an earlier track.
-    private DueRemoval Due(RemovalCall record, LeaseStamp arrival) =>
+    // Otherwise it can be from before two clusters merged, when this node's clock may have been far behind.
+    private DueRemoval Due(RemovalCall record, LeaseStamp arrival, RemovalPeer from) =>
         new(
             record,
-            LeaseStamp.Min(arrival, record.IsAwaited ? record.Began + LeaseClock.CallDelayMax : record.Began),
+            arrival.AtMost(record.IsAwaited ? record.Began + LeaseClock.CallDelayMax : ReadingAt(record, from)),
             IsPrompt: record.IsAwaited && arrival - record.Began <= answerWait
         );
+
+    private LeaseStamp ReadingAt(RemovalCall record, RemovalPeer from) => clock.ReadingAt(record.Began, from.MetAt + AlignmentTime);
 
     private void Apply(
         NodeId? from,

@@ -22,21 +22,16 @@ internal sealed class RemovalSender(
     public void Begin(RemovalInput.Requested request, IPartContext context)
     {
         var now = context.Now;
-        _log.ForgetExpired(now);
-        if (_log.IsFull && _calls.GetValueOrDefault(_log.First)?.Awaited.Count > 0)
+        if (!MakeRoom(context))
         {
             request.Completed(null);
             return;
         }
 
-        if (_log.IsFull && peers.Values.Any(peer => peer.ReadsRecords && peer.Acknowledged < _log.First))
-            context.Execute(new LeaseEffect.ReportLeaseEndsDropped(1));
-
         var number = _log.Add(request.Record, now);
         var call = _calls[number] = new WaitingCall(request, now, clock.Next());
         call.Awaited.AddRange(peers.Values.Where(peer => peer.ReadsRecords && !unresponsive.IsUnreachable(peer.Node)));
-        foreach (var peer in peers.Values.Where(peer => peer.InFlight is null))
-            Send(peer, context);
+        SendToIdlePeers(context);
         if (peers.Count > 0)
             context.Schedule(new RemovalInput.WaitOver(number), options.AnswerWait);
         receiver.ApplyOwn(request.Record, OnAppliedHere, context);
@@ -52,6 +47,24 @@ internal sealed class RemovalSender(
                 call.Awaited.AddRange(holders.Where(peer => peer is { ReadsRecords: true, IsDown: false } && peer.Acknowledged < number));
             CompleteIfDone(number, context);
         }
+    }
+
+    /// <summary>Sends removals whose caller no longer waits.</summary>
+    public void Remember(List<RemovalCall> records, IPartContext context)
+    {
+        foreach (var record in records.TakeWhile(_ => MakeRoom(context)))
+            _log.Add(record, context.Now);
+        SendToIdlePeers(context);
+        receiver.ApplyOwn(records, context);
+    }
+
+    /// <summary>Sends the removals of a lost node, as far as they fit beside this node's own.</summary>
+    public void Inherit(List<RemovalCall> records, IPartContext context)
+    {
+        _log.ForgetExpired(context.Now);
+        foreach (var record in records.TakeLast(_log.Room))
+            _log.Add(record, context.Now);
+        SendToIdlePeers(context);
     }
 
     /// <summary>Sends the oldest removals that the peer lacks, if there are any.</summary>
@@ -128,6 +141,24 @@ internal sealed class RemovalSender(
         ClearSilence(peer);
         foreach (var number in _calls.Keys.ToList().Where(number => _calls[number].Awaited.Remove(peer)))
             CompleteIfDone(number, context);
+    }
+
+    /// <returns>False if the next record would displace one that a caller waits for.</returns>
+    private bool MakeRoom(IPartContext context)
+    {
+        _log.ForgetExpired(context.Now);
+        if (_log.IsFull && _calls.GetValueOrDefault(_log.First)?.Awaited.Count > 0)
+            return false;
+
+        if (_log.IsFull && peers.Values.Any(peer => peer.ReadsRecords && peer.Acknowledged < _log.First))
+            context.Execute(new LeaseEffect.ReportLeaseEndsDropped(1));
+        return true;
+    }
+
+    private void SendToIdlePeers(IPartContext context)
+    {
+        foreach (var peer in peers.Values.Where(peer => peer.InFlight is null))
+            Send(peer, context);
     }
 
     private void ClearSilence(RemovalPeer peer)

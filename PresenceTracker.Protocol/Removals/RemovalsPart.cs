@@ -6,7 +6,8 @@ namespace PresenceTracker.Protocol.Removals;
 
 /// <summary>
 /// Carries removals by key or owner, and kicks, to every node. The called node keeps each as one <see cref="RemovalCall"/>, and sends it
-/// to each peer until that acknowledges it. A node that was unreachable thus applies it when it returns.
+/// to each peer until that acknowledges it. A node that was unreachable thus applies it when it returns. If the called node is lost,
+/// others take its records over.
 /// </summary>
 /// <remarks>
 /// This is the hinted handoff of Dynamo (DeCandia et al., 2007, section 4.6). Deviation: the hint is a filter with a time, so it also
@@ -20,23 +21,30 @@ internal sealed class RemovalsPart
     /// <summary>As long as a silent node is kept by default.</summary>
     public static readonly TimeSpan KeptFor = TimeSpan.FromMinutes(20);
 
+    // More than one, because a node may have missed the removal itself. Not all, because each sends it to every peer.
+    private const int Heirs = 2;
+
     // By process id, which stays when a node raises its incarnation.
     private readonly SortedDictionary<ulong, RemovalPeer> _peers = [];
     private readonly LeaseClock _clock;
+    private readonly ulong _processId;
     private readonly int _shardCount;
+    private readonly RemovalCopies _copies;
     private readonly RemovalReceiver _receiver;
     private readonly RemovalSender _sender;
 
     public RemovalsPart(
         LeaseOptions options,
+        NodeId self,
         int shardCount,
         LeaseClock clock,
         RememberedRemovals remembered,
         UnresponsivePeers unresponsive
     )
     {
-        (_clock, _shardCount) = (clock, shardCount);
-        _receiver = new RemovalReceiver(clock, remembered, options.AnswerWait);
+        (_clock, _processId, _shardCount) = (clock, self.Incarnation.ProcessId, shardCount);
+        _copies = new RemovalCopies(clock);
+        _receiver = new RemovalReceiver(clock, remembered, _copies, options.AnswerWait);
         _sender = new RemovalSender(_peers, _receiver, unresponsive, clock, options);
     }
 
@@ -63,6 +71,18 @@ internal sealed class RemovalsPart
                 OnMembershipChanged(effect, context);
                 break;
         }
+    }
+
+    /// <summary>Keeps a record for each presence of a call whose holder has not answered, and can still return.</summary>
+    public void RememberMissed(HolderCall call, IEnumerable<(NodeId Holder, PresenceId Id)> unanswered, IPartContext context)
+    {
+        var records = unanswered
+            .Where(one => Find(one.Holder) is { ReadsRecords: true })
+            .Select(one => new RemovalFilter(one.Id.Topic, one.Id.Key, one.Id.Owner))
+            .Select(filter => new RemovalCall(filter, Disconnects: call.Action == HolderAction.Disconnect, call.Text, call.Began))
+            .ToList();
+        if (records.Count > 0)
+            _sender.Remember(records, context);
     }
 
     private RemovalPeer? Find(NodeId node) =>
@@ -96,20 +116,34 @@ internal sealed class RemovalsPart
             case MembershipEffect.NodeRenamed(_, var record):
                 OnUp(record, context);
                 break;
-            case MembershipEffect.NodeDown(var node):
-                Find(node)?.IsDown = true;
+            case MembershipEffect.NodeDown(var node) when Find(node) is { } peer:
+                OnLost(peer, context);
                 break;
             case MembershipEffect.NodeRemoved(var node, _) when Find(node) is { } peer && peer.Node == node:
                 _peers.Remove(node.Incarnation.ProcessId);
                 _sender.OnRemoved(peer, context);
+                OnLost(peer, context);
                 break;
         }
+    }
+
+    // The heirs have the lowest process ids among the nodes that were there when the removal arrived.
+    private void OnLost(RemovalPeer lost, IPartContext context)
+    {
+        lost.IsDown = true;
+        var preferred = _peers
+            .TakeWhile(peer => peer.Key < _processId)
+            .Select(peer => peer.Value)
+            .Where(peer => peer is { ReadsRecords: true, IsDown: false });
+        var lastHeir = preferred.OrderBy(peer => peer.MetAt).ElementAtOrDefault(Heirs - 1);
+        if (_copies.TakeOrphans(isHeir: receivedAt => !(lastHeir?.MetAt < receivedAt)) is [_, ..] orphans)
+            _sender.Inherit(orphans, context);
     }
 
     // A new peer gets all records too, because a node that has missed one can hand its leases over to it.
     private void OnUp(NodeRecord record, IPartContext context)
     {
-        var peer = _peers[record.Node.Incarnation.ProcessId] = Find(record.Node) ?? new RemovalPeer(record);
+        var peer = _peers[record.Node.Incarnation.ProcessId] = Find(record.Node) ?? new RemovalPeer(record, _clock.Next());
         (peer.Node, peer.IsDown) = (record.Node, false);
         _sender.Send(peer, context);
     }

@@ -210,6 +210,14 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         return set.Untrack(end.Id, end.Text is null ? RemovalCause.Untracked : RemovalCause.Removed, end.Text);
     }
 
+    /// <summary>Dates the last renewal after a removal that it has followed, although its stamp, from before a merge, is earlier.</summary>
+    public void DateAfter(PresenceId id, LeaseStamp removal)
+    {
+        var renewal = clock.Next().AtMost(removal + LeaseClock.CallDelayMax);
+        if (Find(id) is { } held && held.Stamps.Renewal < renewal)
+            _held[id] = held with { Stamps = held.Stamps with { Renewal = renewal } };
+    }
+
     /// <summary>Lists a presence again after the shard has crashed and restarted. Only a lease has a term above 0.</summary>
     public void Replay(ReplayedPresence replayed)
     {

@@ -226,6 +226,10 @@ internal sealed class ReplicationCore
             WriteOperation.Update update => Leases.Update(update),
             WriteOperation.SetInvisible change => Set.SetInvisible(change),
             WriteOperation.Refresh refresh => Set.Refresh(refresh.Id, refresh.Ref),
+            WriteOperation.Untrack { NotAfter: { } end } when Set.GetLocal(operation.Id) is { } own && BeginningOf(own) >= end => new(
+                TrackStatus.AlreadyTracked,
+                own.Ref
+            ),
             WriteOperation.Untrack untrack => Set.Untrack(untrack.Id, untrack.Cause, untrack.Text),
             WriteOperation.Disconnect disconnect => Disconnect(disconnect, now),
             _ => throw new InvariantViolationException($"{operation.GetType()} is not a write operation."),

@@ -27,6 +27,7 @@ internal sealed class LeaseClock(LeaseStamp start, Func<TimeSpan> elapsed)
     private static readonly TimeSpan HandshakeDelayMax = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
+    private readonly ClockSteps _history = new();
     private long _start = start.Ticks;
     private long _latest;
 
@@ -80,6 +81,14 @@ internal sealed class LeaseClock(LeaseStamp start, Func<TimeSpan> elapsed)
     /// <summary>Like <see cref="Observe"/>, for the time at which a peer sent a handshake or a probe.</summary>
     public void Synchronize(LeaseStamp reading) => Follow(reading, isReading: true);
 
+    /// <summary>Returns what this clock read when a peer issued the stamp. That is less if it has caught up with the peer since.</summary>
+    /// <param name="alignedBy">The reading by which it had caught up. The peer has made all later steps too.</param>
+    public LeaseStamp ReadingAt(LeaseStamp stamp, LeaseStamp alignedBy)
+    {
+        lock (_gate)
+            return _history.Undo(stamp, alignedBy);
+    }
+
     private void Follow(LeaseStamp stamp, bool isReading)
     {
         if (stamp.Ticks <= 0 || stamp > ReadingMax)
@@ -97,6 +106,8 @@ internal sealed class LeaseClock(LeaseStamp start, Func<TimeSpan> elapsed)
                 _start += step;
                 if (_correction is not null)
                     (_correction.Ticks, _latest) = (step, _latest + step);
+                else
+                    _history.Add(stamp, new TimeSpan(step));
             }
 
             _latest = Math.Max(_latest, stamp.Ticks);

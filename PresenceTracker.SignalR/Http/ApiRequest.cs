@@ -41,9 +41,12 @@ internal sealed class ApiRequest(HttpContext context)
 
     public bool HasApiKey => ApiKey.IsInHeader(context.Request, Options);
 
-    /// <summary>The error that names what the node waits for. Null unless it waits for peers.</summary>
+    /// <summary>Null if the node is ready. Only a caller with the API key gets the addresses of other nodes.</summary>
+    public string? WhyNotReady => Tracker.IsReady ? null : Tracker.ExplainNotReady(namesPeers: HasApiKey);
+
+    /// <summary>Null unless the node waits for peers.</summary>
     public Refusal? WaitingForPeers =>
-        Tracker is { IsWaitingForPeers: true, WhyNotReady: { } reason } ? Refusal.NotReady with { Message = reason } : null;
+        Tracker.IsWaitingForPeers && WhyNotReady is { } reason ? Refusal.NotReady with { Message = reason } : null;
 
     /// <summary>A backend without the API key is exempt from the default rules, but not from the authorizer.</summary>
     private Trust Trust => BackendAccess.TrustsCallers(context.RequestServices, context.GetEndpoint()) ? Trust.Backend : Trust.None;

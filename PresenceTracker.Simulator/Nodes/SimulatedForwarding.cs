@@ -23,7 +23,11 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
     public void Order(HolderAction action, string owner) =>
         node.Call(() =>
         {
-            var call = new HolderCall(action, [], "moderated") { Began = node.LeaseClock.Next() };
+            var call = new HolderCall(action, [], "moderated")
+            {
+                Began = node.LeaseClock.Next(),
+                IsRemembered = action != HolderAction.Refresh,
+            };
             var listed = ListedOf(owner).ToList();
             Run(_steps.CallHolders(call, listed, new TrackResult?[listed.Count]).GetEnumerator(), _ => { });
         });

@@ -6,7 +6,14 @@ internal sealed class SimulatedLeases(SimulatedNode node) : SimulatedPart(node, 
     private readonly LeasesPart _part = new(new LeaseOptions(), node.StartedAs, node.Options.Shards, node.NextRef)
     {
         Clock = node.LeaseClock,
-        Removals = new RemovalsPart(new LeaseOptions(), node.Options.Shards, node.LeaseClock, node.Removals, node.Unresponsive),
+        Removals = new RemovalsPart(
+            new LeaseOptions(),
+            node.StartedAs,
+            node.Options.Shards,
+            node.LeaseClock,
+            node.Removals,
+            node.Unresponsive
+        ),
     };
 
     public override void Execute(object effect)

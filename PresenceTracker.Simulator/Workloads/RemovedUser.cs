@@ -12,6 +12,9 @@ internal sealed class RemovedUser(SimulatedCluster cluster, string key, Func<Sim
     private (PresenceId Id, SimulatedNode Node)? _connection;
     private int _connections;
 
+    /// <summary>Returns the node that takes a removal now; null for any.</summary>
+    public Func<SimulatedNode?> Remover { get; init; } = () => null;
+
     public bool IsDone { get; private set; }
 
     /// <summary>Makes the calls, each after the previous one has returned.</summary>
@@ -24,7 +27,7 @@ internal sealed class RemovedUser(SimulatedCluster cluster, string key, Func<Sim
         if (prng.Chance(0.5))
             SignIn(anyNode(), isLease: prng.Chance(0.6), CallNext);
         else
-            Remove(anyNode(), CallNext);
+            Remove(Remover() ?? anyNode(), CallNext);
 
         void CallNext()
         {

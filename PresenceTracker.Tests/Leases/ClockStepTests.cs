@@ -82,6 +82,32 @@ public sealed class ClockStepTests : LeaseClusterTest
         await AssertOrderAsync();
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(20)]
+    [InlineData(3600)]
+    public async Task A_kick_from_before_two_clusters_merged_ends_only_what_began_earlier(int secondsAhead)
+    {
+        var holder = await StartAsync(secondsAhead: 0);
+        var reader = await StartAsync(secondsAhead: 0, holder);
+        var ahead = await StartAsync(secondsAhead);
+        await StartAsync(secondsAhead, ahead);
+        await Time.RunAsync(reader.TrackAsync(Room, "ann", Owner.Connection("earlier")));
+        await Time.AdvanceAsync(Seconds(1));
+        await Time.RunAsync(ahead.DisconnectAsync("ann"));
+        await Time.AdvanceAsync(Seconds(1));
+        await Time.RunAsync(reader.TrackAsync(Room, "ann", Owner.Connection("later")));
+        await Time.RunAsync(holder.TrackAsync(Room, "ann", LongLease));
+
+        // The newest node merges the clusters, and then takes the lease over.
+        await StartAsync(secondsAhead: 0, reader, ahead);
+        await Time.UntilAsync(AreAllUp);
+        await Time.AdvanceAsync(Seconds(3));
+        await StopAsync(holder);
+
+        Assert.All(Nodes, node => Assert.Equal(["connection:later", LongLease.Id], node.GetByKey("ann").Select(one => one.Owner).Order()));
+    }
+
     private async Task<Tracker> StartAsync(int secondsAhead, params Tracker[] seeds)
     {
         var node = StartNode(Configure, Settings).Tracker;

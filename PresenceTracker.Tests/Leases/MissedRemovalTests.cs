@@ -35,6 +35,78 @@ public sealed class MissedRemovalTests : LeaseClusterTest
         Assert.Contains($"Unanswered = [{paused.Self.Address}]", $"{result}");
     }
 
+    [Theory]
+    [InlineData(true, 0, 0)]
+    [InlineData(true, 15, 0)]
+    [InlineData(false, 15, 0)]
+    [InlineData(true, 15, 60)]
+    public async Task A_removal_of_listed_presences_is_applied_when_their_node_returns(bool disconnect, int secondsBefore, int graceSeconds)
+    {
+        var (a, _, isolated) = await StartAsync();
+        var events = RecordKicks(isolated);
+        await Time.RunAsync(isolated.TrackAsync(Room, "bob", OldPage, leaveGrace: Seconds(graceSeconds)));
+        await Time.RunAsync(
+            Task.WhenAll(isolated.TrackAsync(Room, "bob", NewPage), isolated.TrackAsync(Room, "bob", Owner.Connection("other")))
+        );
+        await Time.AdvanceAsync(Seconds(1));
+        var listed = a.List(Room).Where(one => one.Owner != "connection:other").ToList();
+
+        using (Partition(isolated))
+        {
+            await Time.AdvanceAsync(Seconds(secondsBefore));
+            await Time.RunAsync(a.RemoveAsync(listed, "spam", disconnect));
+            await Time.AdvanceAsync(AtOnce);
+            await Time.RunAsync(isolated.TrackAsync(Room, "bob", NewPage));
+        }
+
+        await Time.UntilAsync(AreAllUp);
+        await Time.AdvanceAsync(Seconds(10));
+        Assert.All(Nodes, node => Assert.Equal([NewPage.Id, "connection:other"], node.GetByKey("bob").Select(one => one.Owner).Order()));
+        Assert.Equal(disconnect ? ["connection old: spam"] : [], events.ToArray());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_missed_kick_outlives_the_called_node_and_each_node_applies_it_once(bool isKilled)
+    {
+        var (a, b, paused) = await StartAsync();
+        var (onB, onPaused) = (RecordKicks(b), RecordKicks(paused));
+        await Time.RunAsync(paused.TrackAsync(Room, "bob", OldPage));
+        await Time.AdvanceAsync(Seconds(1));
+
+        using (Pause(paused))
+        {
+            await Time.AdvanceAsync(Seconds(15));
+            await Time.RunAsync(a.DisconnectAsync("bob", "spam"));
+            InMemoryTransport.Of(a).LosesFrames = isKilled;
+            await Time.RunAsync(a.LeaveAsync());
+            Nodes.Remove(a);
+        }
+
+        await Time.AdvanceAsync(Seconds(30));
+        Assert.Equal(["user bob: spam", "connection old: spam"], onPaused);
+        Assert.Equal(["user bob: spam"], onB);
+        Assert.All(Nodes, node => Assert.False(node.IsOnline("bob")));
+    }
+
+    [Fact]
+    public async Task A_reauthorization_names_a_node_that_is_down_and_reaches_it_when_it_returns()
+    {
+        var (a, _, paused) = await StartAsync();
+        ConcurrentQueue<string> received = [];
+        paused.ReauthorizationRequested += received.Enqueue;
+
+        using (Pause(paused))
+        {
+            await Time.AdvanceAsync(Seconds(15));
+            Assert.Equal([paused.Self], (await WithinAsync(AtOnce, a.ReauthorizeAsync("bob"))).Unanswered);
+        }
+
+        await Time.AdvanceAsync(Seconds(20));
+        Assert.Contains("bob", received);
+    }
+
     [Fact]
     public async Task A_removal_by_owner_ends_all_10000_leases_of_a_paused_holder()
     {

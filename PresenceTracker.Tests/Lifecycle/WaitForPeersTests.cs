@@ -29,8 +29,8 @@ public sealed class WaitForPeersTests : VirtualNodesTest
         var node = StartDiscovering(options => options.LoggerFactory = loggers);
 
         await AssertWaitsForAsync("DiscoveryCallback", node);
-        Assert.DoesNotContain("password", node.WhyNotReady, StringComparison.Ordinal);
-        Assert.Single(log.Entries, entry => entry.Text.Contains(node.WhyNotReady!, StringComparison.Ordinal));
+        Assert.DoesNotContain("password", CauseOf(node), StringComparison.Ordinal);
+        Assert.Single(log.Entries, entry => entry.Text.Contains(CauseOf(node), StringComparison.Ordinal));
 
         _found = [old.Self.Address, Gone];
         await AssertBecomeReadyAsync(node);
@@ -149,8 +149,11 @@ public sealed class WaitForPeersTests : VirtualNodesTest
     private async Task AssertWaitsForAsync(string cause, params Tracker[] nodes)
     {
         await Time.AdvanceAsync(LongWait);
-        Assert.All(nodes, node => Assert.Matches($"waiting for peers.*{cause}.*--wait-for-peers", node.WhyNotReady ?? "ready"));
+        Assert.All(nodes, node => Assert.Matches($"waiting for peers.*{cause}.*--wait-for-peers", CauseOf(node)));
+        Assert.All(nodes, node => Assert.Equal("The node is waiting for peers. The node's log has the cause.", node.WhyNotReady));
     }
+
+    private static string CauseOf(Tracker node) => node.ExplainNotReady(namesPeers: true) ?? "ready";
 
     private async Task AssertBecomeReadyAsync(params Tracker[] nodes) =>
         Assert.InRange(await Time.UntilAsync(() => nodes.All(node => node.IsReady)), TimeSpan.Zero, Seconds(15));

@@ -17,6 +17,7 @@ internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.
         Clock = runtime.LeaseClock,
         Removals = new RemovalsPart(
             runtime.LeaseOptions,
+            runtime.StartedAs,
             runtime.Settings.ShardCount,
             runtime.LeaseClock,
             runtime.Removals,

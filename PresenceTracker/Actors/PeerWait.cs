@@ -16,7 +16,10 @@ internal sealed class PeerWait(bool isEnabled)
         set => _isWaiting = value;
     }
 
-    /// <summary>Null unless the node is waiting. It omits the error of a lookup, because health checks are public.</summary>
+    /// <summary>Null unless the node is waiting. It names no node or lookup, because readiness checks are public.</summary>
+    public string? PublicReason => IsWaiting ? "The node is waiting for peers. The node's log has the cause." : null;
+
+    /// <summary>Null unless the node is waiting. It omits the error of a lookup, which can contain a secret.</summary>
     public string? Reason =>
         !IsWaiting ? null
         : _lookups is { } lookups ? $"The node is waiting for peers: discovery using {lookups} has no result. Check that lookup. {WayOut}"

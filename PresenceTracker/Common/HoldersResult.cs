@@ -5,9 +5,8 @@ namespace PresenceTracker;
 /// </summary>
 /// <param name="Count">The number of presences that were removed or refreshed. A lease counts once for each node that held it.</param>
 /// <param name="Unanswered">
-/// For a removal by key or owner, or a kick, the nodes that have yet to apply it, including those that are down. They do so when they
-/// return, so you need not repeat the call. For a call with specific presences, the nodes that hold some of them but did not respond within
-/// 1 second, possibly including this node. Those presences may stay listed.
+/// The nodes that have yet to apply the call, including those that are down. They apply a removal, a kick or a reauthorization when they
+/// return, so you need not repeat it. For a call with specific presences, only the nodes that hold some of them are named.
 /// </param>
 public sealed record HoldersResult(int Count, IReadOnlyList<NodeId> Unanswered)
 {

@@ -108,7 +108,7 @@ public sealed class PresenceTrackerOptions
     /// </summary>
     /// <remarks>
     /// A node that is among its own <see cref="Seeds"/> also becomes ready alone after 10 seconds. Otherwise the wait has no timeout.
-    /// <see cref="Tracker.WhyNotReady"/> names what the node waits for.
+    /// The log names what the node waits for.
     /// </remarks>
     public bool WaitForPeers
     {

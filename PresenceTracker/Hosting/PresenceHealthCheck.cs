@@ -15,7 +15,7 @@ internal sealed class PresenceHealthCheck(Tracker tracker) : IHealthCheck
     public static HealthCheckResult Check(Tracker tracker, HealthStatus failureStatus)
     {
         var cause = tracker.TransportFailure is { } failure ? $" {failure}" : "";
-        if (tracker.WhyNotReady is { } reason)
+        if (tracker.ExplainNotReady(namesPeers: true) is { } reason)
             return new HealthCheckResult(failureStatus, reason + cause);
 
         List<string> problems = [];

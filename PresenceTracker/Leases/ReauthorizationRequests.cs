@@ -31,7 +31,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
         var result = await SendAsync(nodes.Select(request.To)).ConfigureAwait(false);
         foreach (var node in result.Unanswered)
             KeepForRetry(node.Address, request);
-        return result;
+        return result with { Unanswered = [.. result.Unanswered, .. nodesByIsDown[true]] };
     }
 
     // Reuses the call that disconnects presences on other nodes. A placeholder presence has the user as key, and the request as owner.

@@ -17,7 +17,7 @@ internal static class EventEndpoint
         var client = request.OpenStream();
 
         // Respond with 200 and a retry delay, because an EventSource never reconnects after an error status.
-        if (request.Tracker.WhyNotReady is { } why)
+        if (request.WhyNotReady is { } why)
             return new EventStreamRetry(Refusal.NotReady with { Message = why });
         await request.CheckCallerAsync().ConfigureAwait(false);
         if (await request.Gate.AdmitAsync(request.Aborted).ConfigureAwait(false) is { } rejected)

@@ -112,6 +112,17 @@ public sealed class EndpointTests(SharedHost host)
         Assert.Equal("""{"messages":0,"bytes":0}""", self["received"]!.ToJsonString());
     }
 
+    [Fact]
+    public async Task Readiness_lists_quarantined_nodes_only_for_a_caller_with_the_API_key()
+    {
+        await using var node = await HostNode.StartAsync("--api-key", "secret");
+
+        node.Http.DefaultRequestHeaders.Authorization = null;
+        Assert.Equal("""{"status":"ready","quarantinedCount":0}""", await node.Http.GetStringAsync("/health/ready"));
+        node.Http.DefaultRequestHeaders.Authorization = new("Bearer", "secret");
+        Assert.Equal("""{"status":"ready","quarantinedCount":0,"quarantined":[]}""", await node.Http.GetStringAsync("/health/ready"));
+    }
+
     [Theory]
     [InlineData("/health/live", "live")]
     [InlineData("/health/ready", "ready")]

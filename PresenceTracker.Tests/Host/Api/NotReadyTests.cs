@@ -84,6 +84,35 @@ public sealed class NotReadyTests : WebServerTest
         }
     }
 
+    [Theory]
+    [InlineData("/health/ready")]
+    [InlineData("/api/topics/room/presences")]
+    [InlineData("/api/topics/room/events")]
+    public async Task A_node_that_waits_for_peers_names_them_only_to_a_caller_with_the_API_key(string path)
+    {
+        var (seed, key) = (_seed.Tracker.Self.Address, new string('k', 32));
+        var waiting = DisposeAfterTest(
+            await HostNode.StartUnreadyAsync("--seeds", seed, "--api-key", key, "--hub-allow-anonymous", "true")
+        );
+        using var timeout = new CancellationTokenSource(Expect.WaitTimeout);
+        using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        while (!(await ReadAsync(key)).Contains(seed))
+            await poll.WaitForNextTickAsync(timeout.Token);
+
+        var anonymous = await ReadAsync(bearer: null);
+        _supervisor.Resume(null);
+
+        Assert.Contains("waiting for peers", anonymous);
+        Assert.DoesNotContain(seed, anonymous);
+
+        async Task<string> ReadAsync(string? bearer)
+        {
+            waiting.Http.DefaultRequestHeaders.Authorization = bearer is null ? null : new("Bearer", bearer);
+            using var response = await waiting.Http.GetAsync(path);
+            return await response.Content.ReadAsStringAsync().InTime();
+        }
+    }
+
     [Fact]
     public async Task A_hub_join_is_tracked_at_once_and_hub_reads_wait_until_the_node_is_ready()
     {

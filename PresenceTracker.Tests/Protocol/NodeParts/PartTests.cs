@@ -19,7 +19,7 @@ public sealed class PartTests : IPartContext
 
     private readonly LeasesPart _leases = new(Options, Self, shardCount: 1, () => "ref")
     {
-        Removals = new(Options, shardCount: 1, new LeaseClock(), new RememberedRemovals(default), new(new NodeDirectory(Self))),
+        Removals = new(Options, Self, shardCount: 1, new LeaseClock(), new RememberedRemovals(default), new(new NodeDirectory(Self))),
     };
     private readonly List<Part> _recipients = [];
     private readonly List<object> _messages = [];

@@ -9,7 +9,7 @@ public sealed class RemovalsPartTests : IPartContext
     private static readonly NodeRecord Peer = new(new NodeId("b:1", new Incarnation(1, 2)), 1, []);
 
     private readonly LeaseClock _clock = new();
-    private readonly NodeDirectory _directory = new(new NodeId("a:1", new Incarnation(1, 1)));
+    private readonly NodeDirectory _directory = new(new NodeId("a:1", new Incarnation(1, 9)));
     private readonly RemovalsPart _part;
     private readonly List<object> _effects = [];
     private readonly List<RemovalOutcome?> _outcomes = [];
@@ -18,6 +18,7 @@ public sealed class RemovalsPartTests : IPartContext
     {
         _part = new RemovalsPart(
             new LeaseOptions(),
+            _directory.Self,
             shardCount: 1,
             _clock,
             new RememberedRemovals(_clock.Next()),
@@ -105,6 +106,24 @@ public sealed class RemovalsPartTests : IPartContext
 
         Assert.Empty(Sent);
         Assert.Empty(Assert.Single(_outcomes)!.Unanswered);
+    }
+
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 0)]
+    public void Only_two_nodes_pass_on_the_removal_of_a_lost_node_and_only_once(bool hasTwoLowerPeers, int passedOn)
+    {
+        var other = new NodeRecord(new NodeId("c:1", new Incarnation(1, 3)), 1, []);
+        Notify(new MembershipEffect.NodeUp(other));
+        if (hasTwoLowerPeers)
+            Notify(new MembershipEffect.NodeUp(new NodeRecord(new NodeId("d:1", new Incarnation(1, 4)), 1, [])));
+        var record = new RemovalCall(new RemovalFilter(null, "ann", null), Disconnects: true, "", _clock.Next());
+        _part.Receive(new LeaseInput.MessageReceived(Peer.Node, new RemovalRequest(1, [record], _clock.Next())), this);
+
+        Notify(new MembershipEffect.NodeDown(Peer.Node));
+        Notify(new MembershipEffect.NodeRemoved(Peer.Node, LeaveReason.NodeDown));
+
+        Assert.Equal(Enumerable.Repeat(record, passedOn), Sent.SelectMany(request => request.Records));
     }
 
     void IPartContext.Execute(object effect) => _effects.Add(effect);
