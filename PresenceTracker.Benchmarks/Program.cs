@@ -1,6 +1,7 @@
 using System.CommandLine;
 using PresenceTracker.Benchmarks.Commands;
 using PresenceTracker.Benchmarks.Deployments;
+using PresenceTracker.Benchmarks.Http;
 using PresenceTracker.Benchmarks.Hubs;
 
 if (args is [NodeProgram.Name, var port, var isWatched, ..])
@@ -30,6 +31,12 @@ if (args is [HubClientsProgram.Name, var workload, var ports])
 if (args is [ClientsProgram.Name, .. var clients])
 {
     await ClientsProgram.RunAsync(clients);
+    return 0;
+}
+
+if (args is [RedisApiProgram.Name, var redisPort])
+{
+    await RedisApiProgram.RunAsync(redisPort);
     return 0;
 }
 

@@ -65,7 +65,7 @@ internal static class ScenariosCommand
         );
         var servers = NumberOption(
             "--servers",
-            "The number of servers in the deploy, small and small-settings benchmarks.",
+            "The number of servers in the deploy, http-cluster, small and small-settings benchmarks.",
             3,
             "1 to 10",
             count => count is >= 1 and <= 10
@@ -102,7 +102,11 @@ internal static class ScenariosCommand
             Arity = ArgumentArity.OneOrMore,
             AllowMultipleArgumentsPerToken = true,
         };
-        var host = new Option<FileInfo>("--host") { Description = "The Host's DLL for the deploy benchmark. Default: it is published." };
+        var host = new Option<FileInfo>("--host")
+        {
+            Description = "The Host's DLL for the deploy and http benchmarks. Default: it is published.",
+        };
+        var http = new HttpOptions();
         var command = new Command("scenarios", "Runs the end-to-end benchmarks. The exit code is 0 if all targets are met.")
         {
             only,
@@ -124,6 +128,7 @@ internal static class ScenariosCommand
             json,
             write,
         };
+        Array.ForEach(http.All, command.Add);
         against.Validators.Add(result =>
         {
             if ((result.GetResult(write) ?? result.GetResult(host)) is { } other)
@@ -164,6 +169,8 @@ internal static class ScenariosCommand
                 [
                     new ConnectionsScenario(isOverload: false, parsed.GetValue(connections), parsed.GetValue(hold)),
                     new ConnectionsScenario(isOverload: true, parsed.GetValue(connections), parsed.GetValue(hold)),
+                    new HttpScenario(http.Read(parsed, parsed.GetValue(host)), clusterSize: null),
+                    new HttpScenario(http.Read(parsed, parsed.GetValue(host)), parsed.GetValue(servers)),
                     Small(parsed, parsed.GetValue(precompiled), SmallRuns(parsed)),
                     new SmallSettingsScenario(isPrecompiled => Small(parsed, isPrecompiled, [SmallSettingsScenario.Run])),
                     new DeployScenario(
@@ -215,7 +222,7 @@ internal static class ScenariosCommand
             .Where(given => !given.Implicit && !omitted.Contains(given.Option))
             .SelectMany(given => given.Tokens.Select(token => token.Value).Prepend(given.Option.Name));
 
-    private static Option<int> NumberOption(string name, string description, int defaultValue, string expected, Func<int, bool> isValid)
+    public static Option<int> NumberOption(string name, string description, int defaultValue, string expected, Func<int, bool> isValid)
     {
         var option = new Option<int>(name) { Description = description, DefaultValueFactory = _ => defaultValue };
         option.Validators.Add(result =>

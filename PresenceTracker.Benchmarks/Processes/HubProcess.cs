@@ -89,16 +89,18 @@ internal sealed class HubProcess : IAsyncDisposable
     /// <param name="core">The only CPU core to run on.</param>
     public static Task<HubProcess> StartHostAsync(int core) => StartHostAsync([], core);
 
-    public static async Task<HubProcess> StartHostAsync(string[] arguments, int? core)
+    public static async Task<HubProcess> StartHostAsync(string[] arguments, int? core) =>
+        await StartHostAsync(await PublishedPrograms.HostAsync(), arguments, CompileSooner, core);
+
+    /// <param name="host">The Host's DLL.</param>
+    public static Task<HubProcess> StartHostWithShortWarmUpAsync(string host, string[] arguments) =>
+        StartHostAsync(host, arguments, WarmUpQuickly, core: null);
+
+    private static async Task<HubProcess> StartHostAsync(string host, string[] arguments, Action<ProcessStartInfo> configure, int? core)
     {
         string[] store = arguments.Contains("--store") ? [] : ["--store", "none"];
-        var start = DotnetCommand.Of(
-            [await PublishedPrograms.HostAsync(), "--urls", "http://127.0.0.1:0", "--node-port", "0", .. store, .. arguments],
-            core
-        );
-
-        // As in the Dockerfile.
-        start.Environment["DOTNET_TC_DelaySingleProcMultiplier"] = "1";
+        var start = DotnetCommand.Of([host, "--urls", "http://127.0.0.1:0", "--node-port", "0", .. store, .. arguments], core);
+        configure(start);
         var process = Process.Start(start)!;
         while (await process.StandardOutput.ReadLineAsync() is { } line)
         {
@@ -142,6 +144,7 @@ internal sealed class HubProcess : IAsyncDisposable
         start.Environment["DOTNET_GCHeapHardLimit"] = $"{(megabytes << 20) / 4 * 3:x}";
     }
 
+    // As in the Dockerfile.
     private static void CompileSooner(ProcessStartInfo start)
     {
         start.Environment["DOTNET_TieredPGO"] = "0";
