@@ -6,7 +6,7 @@ using System.Text.Json.Serialization;
 
 namespace PresenceTracker.Protocol.Presences;
 
-/// <summary>The metadata of a presence: a small JSON object, stored as the original UTF-8 text. Immutable and thread-safe.</summary>
+/// <summary>The metadata of a presence: a small JSON object, stored as compact UTF-8 text. Immutable and thread-safe.</summary>
 [JsonConverter(typeof(MetaJsonConverter))]
 public sealed class Meta
 {
@@ -37,7 +37,7 @@ public sealed class Meta
     /// <summary>The empty object, for presences that need no meta.</summary>
     public static Meta Empty { get; } = new("{}"u8.ToArray());
 
-    /// <summary>The JSON text.</summary>
+    /// <summary>The JSON text, without whitespace between tokens or optional escapes. Numbers keep their digits.</summary>
     public ReadOnlyMemory<byte> Utf8 { get; }
 
     /// <summary>The JSON options of the tracker that the meta came from; null for the defaults.</summary>
@@ -58,7 +58,8 @@ public sealed class Meta
                 return null;
             }
 
-            var bytes = utf8.ToArray();
+            // Once here, so that each reader can copy the text.
+            var bytes = CompactJson.Of(utf8);
             error = isCommonObject ? null : FindNameError(bytes);
             return error is null ? new Meta(bytes) : null;
         }
@@ -114,7 +115,7 @@ public sealed class Meta
 
     public override string ToString() => Encoding.UTF8.GetString(Utf8.Span);
 
-    /// <summary>Wraps text that was already validated as a meta.</summary>
+    /// <summary>Wraps a valid meta that has no whitespace between its tokens.</summary>
     internal static Meta Of(ReadOnlyMemory<byte> utf8, JsonSerializerOptions? jsonOptions = null) => new(utf8, jsonOptions);
 
     // The parser's message quotes an unknown token in full, however long it is.

@@ -15,7 +15,7 @@ internal sealed class FeedSnapshot(TopicView view, IReadOnlyDictionary<string, M
 
     /// <summary>The state for a client that can receive a large one in chunks.</summary>
     public FeedMessage StreamedState =>
-        field ??= PhoenixJson.EstimateBytes(view) > PhoenixJson.BufferedStateBytesMax ? FeedMessage.ChunkedState(view, fields) : State;
+        field ??= PhoenixJson.IsLarger(view, PhoenixJson.BufferedStateBytesMax) ? FeedMessage.ChunkedState(view, fields) : State;
 
     /// <summary>Returns a snapshot without the keys that must appear offline to one client, with an encoding of its own.</summary>
     public FeedSnapshot Without(HiddenKeys hidden)

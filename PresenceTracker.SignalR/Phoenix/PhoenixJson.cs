@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 
@@ -13,21 +14,19 @@ internal static class PhoenixJson
     public const int BufferedStateBytesMax = 128 * 1024;
 
     private const string MetasName = "metas";
-    private const string RefName = "phx_ref";
-    private const string PreviousRefName = "phx_ref_prev";
     private const string NodeName = "phx_node";
     private const string SinceName = "phx_since";
     private const string IndexName = "phx_index";
 
-    // Room for the property names phx_ref and phx_ref_prev, with their punctuation.
-    private const int RefNamesBytesMax = 40;
+    // Room for the names and punctuation of the members that are added to a meta, and the digits of phx_since.
+    private const int AddedBytesMax = 96;
 
     // The key, the ref and the punctuation of a typical presence.
     private const int PresenceOverheadBytes = 64;
 
     private const int ChunkBytes = 16 * 1024;
 
-    private static readonly SearchValues<byte> WhiteSpace = SearchValues.Create(" \t\r\n"u8);
+    private static readonly JsonEncodedText Metas = JsonEncodedText.Encode(MetasName);
 
     /// <summary>Writer options that escape only what JSON requires.</summary>
     public static JsonWriterOptions WriterOptions { get; } = new() { Encoder = new PlainJsonEncoder() };
@@ -66,8 +65,19 @@ internal static class PhoenixJson
     }
 
     /// <summary>The approximate size of these presences as JSON, without enrichment.</summary>
-    public static long EstimateBytes(IEnumerable<Presence> presences) =>
-        presences.Sum(presence => (long)presence.MetaUtf8.Length + PresenceOverheadBytes);
+    public static long EstimateBytes(IEnumerable<Presence> presences) => presences.Sum(EstimateBytes);
+
+    /// <summary>Whether the approximate size of a topic exceeds a limit. It reads only as many presences as it needs.</summary>
+    public static bool IsLarger(TopicView view, long bytes)
+    {
+        foreach (var presence in view)
+        {
+            if ((bytes -= EstimateBytes(presence)) < 0)
+                return true;
+        }
+
+        return false;
+    }
 
     /// <summary>What changed: <c>{"joins": state, "leaves": state}</c>, both always present.</summary>
     public static void WriteDiff(Utf8JsonWriter json, PhoenixDiff diff, ListFormat format)
@@ -88,11 +98,13 @@ internal static class PhoenixJson
         json.WriteStartObject(key);
         if (index is { } position)
             json.WriteNumber(IndexName, position);
-        json.WriteStartArray(MetasName);
+        json.WriteStartArray(Metas);
         foreach (var presence in presences)
             WriteMeta(json, presence, previous: null, extras);
         EndKey(json, fields);
     }
+
+    private static long EstimateBytes(Presence presence) => presence.MetaUtf8.Length + PresenceOverheadBytes;
 
     /// <param name="metas">Must be grouped by key.</param>
     private static void WriteKeys(Utf8JsonWriter json, PhoenixMeta[] metas, ListFormat format)
@@ -114,10 +126,10 @@ internal static class PhoenixJson
         if (presence.Key != key)
         {
             if (key is not null)
-                EndKey(json, format.Fields.GetValueOrDefault(key));
+                EndKey(json, format.FieldsOf(key));
             key = presence.Key;
             json.WriteStartObject(format.EscapesKeys ? PrototypeNames.Escape(key) : key);
-            json.WriteStartArray(MetasName);
+            json.WriteStartArray(Metas);
         }
 
         WriteMeta(json, presence, previous, format.Extras);
@@ -126,7 +138,7 @@ internal static class PhoenixJson
     private static void EndKeys(Utf8JsonWriter json, string? openKey, ListFormat format)
     {
         if (openKey is not null)
-            EndKey(json, format.Fields.GetValueOrDefault(openKey));
+            EndKey(json, format.FieldsOf(openKey));
         json.WriteEndObject();
     }
 
@@ -145,88 +157,68 @@ internal static class PhoenixJson
         json.WriteEndObject();
     }
 
+    /// <summary>Copies the meta, which is compact, and appends our members. Parsing it would dominate the cost of a list.</summary>
     private static void WriteMeta(Utf8JsonWriter json, Presence presence, Presence? previous, MetaExtras extras)
     {
-        var needsOnlyPlainRefs = extras == MetaExtras.None && HasPlainRef(presence) && (previous is null || HasPlainRef(previous));
-        if (needsOnlyPlainRefs && IsCompact(presence.MetaUtf8.Span))
-        {
-            WriteVerbatim(json, presence, previous);
-            return;
-        }
-
-        json.WriteStartObject();
-        using (var meta = JsonDocument.Parse(presence.MetaUtf8))
-        {
-            foreach (var member in meta.RootElement.EnumerateObject())
-            {
-                // If the meta has its own phx_node or phx_since, the server's value replaces it.
-                var isReplaced =
-                    (extras.HasFlag(MetaExtras.Node) && member.NameEquals(NodeName))
-                    || (extras.HasFlag(MetaExtras.Since) && member.NameEquals(SinceName));
-                if (!isReplaced)
-                    member.WriteTo(json);
-            }
-        }
-
-        json.WriteString(RefName, presence.Ref);
+        var members = extras == MetaExtras.None ? presence.MetaUtf8.Span[..^1] : WithoutReplaced(presence.MetaUtf8.Span, extras)[..^1];
+        var @ref = Escaped(presence.RefUtf8.Span);
+        var previousRef = previous is null ? [] : Escaped(previous.RefUtf8.Span);
+        var node = (extras & MetaExtras.Node) == 0 ? [] : Escaped(Encoding.UTF8.GetBytes(presence.Node.Address));
+        var buffer = ArrayPool<byte>.Shared.Rent(members.Length + @ref.Length + previousRef.Length + node.Length + AddedBytesMax);
+        var text = new Utf8.TryWriteInterpolatedStringHandler(literalLength: 0, formattedCount: 0, buffer, out _);
+        text.AppendFormatted(members);
+        text.AppendFormatted(members.Length == 1 ? "\"phx_ref\":\""u8 : ",\"phx_ref\":\""u8);
+        text.AppendFormatted(@ref);
         if (previous is not null)
         {
-            json.WriteString(PreviousRefName, previous.Ref);
+            text.AppendLiteral("\",\"phx_ref_prev\":\"");
+            text.AppendFormatted(previousRef);
         }
 
-        if (extras.HasFlag(MetaExtras.Node))
+        if (!node.IsEmpty)
         {
-            json.WriteString(NodeName, presence.Node.Address);
+            text.AppendLiteral($"\",\"{NodeName}\":\"");
+            text.AppendFormatted(node);
         }
 
-        if (extras.HasFlag(MetaExtras.Since) && presence.SinceUnixSeconds > 0)
+        text.AppendLiteral("\"");
+        if ((extras & MetaExtras.Since) != 0 && presence.SinceUnixSeconds > 0)
         {
-            json.WriteNumber(SinceName, presence.SinceUnixSeconds);
+            text.AppendLiteral($",\"{SinceName}\":");
+            text.AppendFormatted(presence.SinceUnixSeconds);
         }
 
-        json.WriteEndObject();
+        text.AppendLiteral("}");
+        Utf8.TryWrite(buffer, ref text, out var length);
+        json.WriteRawValue(buffer.AsSpan(0, length), skipInputValidation: true);
+        ArrayPool<byte>.Shared.Return(buffer);
     }
 
-    /// <summary>Copies the meta's bytes and appends the refs. Parsing each meta would dominate the encoding of a large topic.</summary>
-    private static void WriteVerbatim(Utf8JsonWriter json, Presence presence, Presence? previous)
+    /// <summary>If the meta has its own phx_node or phx_since, the server's value replaces it.</summary>
+    private static ReadOnlySpan<byte> WithoutReplaced(ReadOnlySpan<byte> meta, MetaExtras extras)
     {
-        var members = presence.MetaUtf8.Span[..^1];
-        var comma = members.Length == 1 ? [] : ","u8;
-        var @ref = presence.RefUtf8.Span;
-        var text = ArrayPool<byte>.Shared.Rent(members.Length + @ref.Length + (previous?.RefUtf8.Length ?? 0) + RefNamesBytesMax);
-        int length;
-        if (previous is null)
-            Utf8.TryWrite(text, $"{members}{comma}\"phx_ref\":\"{@ref}\"}}", out length);
-        else
-            Utf8.TryWrite(text, $"{members}{comma}\"phx_ref\":\"{@ref}\",\"phx_ref_prev\":\"{previous.RefUtf8.Span}\"}}", out length);
-        json.WriteRawValue(text.AsSpan(0, length), skipInputValidation: true);
-        ArrayPool<byte>.Shared.Return(text);
+        if (meta.IndexOf("\"phx_"u8) < 0)
+            return meta;
+
+        var kept =
+            from member in JsonElement.Parse(meta).EnumerateObject()
+            where !(extras.HasFlag(MetaExtras.Node) && member.NameEquals(NodeName))
+            where !(extras.HasFlag(MetaExtras.Since) && member.NameEquals(SinceName))
+            select member;
+        return Encoding.UTF8.GetBytes($"{{{string.Join(',', kept)}}}");
     }
 
-    private static bool HasPlainRef(Presence presence) => WriterOptions.Encoder!.FindFirstCharacterToEncodeUtf8(presence.RefUtf8.Span) < 0;
-
-    /// <summary>Whether the JSON has no escapes and no whitespace between tokens, so that rewriting it would change nothing.</summary>
-    private static bool IsCompact(ReadOnlySpan<byte> json)
-    {
-        if (json.Contains((byte)'\\'))
-            return false;
-
-        for (var isInString = false; !json.IsEmpty; isInString = !isInString)
-        {
-            var end = json.IndexOf((byte)'"');
-            if (!isInString && (end < 0 ? json : json[..end]).ContainsAny(WhiteSpace))
-                return false;
-            json = end < 0 ? [] : json[(end + 1)..];
-        }
-
-        return true;
-    }
+    private static ReadOnlySpan<byte> Escaped(ReadOnlySpan<byte> text) =>
+        text.ContainsAny(PlainJsonEncoder.Escaped) ? JsonEncodedText.Encode(text, WriterOptions.Encoder).EncodedUtf8Bytes : text;
 }
 
 /// <summary>How a state or a diff is written for a client.</summary>
 /// <param name="Fields">The enricher's fields, which are written next to each key's metas.</param>
 /// <param name="EscapesKeys">Whether keys are escaped for Phoenix clients: see <see cref="PrototypeNames.Escape"/>.</param>
-internal readonly record struct ListFormat(IReadOnlyDictionary<string, Meta> Fields, MetaExtras Extras, bool EscapesKeys = false);
+internal readonly record struct ListFormat(IReadOnlyDictionary<string, Meta> Fields, MetaExtras Extras, bool EscapesKeys = false)
+{
+    public Meta? FieldsOf(string key) => Fields.Count == 0 ? null : Fields.GetValueOrDefault(key);
+}
 
 /// <summary>Optional fields that a client can request next to the <c>phx_ref</c> of each meta.</summary>
 [Flags]

@@ -9,7 +9,7 @@ namespace PresenceTracker.SignalR.Phoenix;
 /// </summary>
 internal sealed class PlainJsonEncoder : JavaScriptEncoder
 {
-    private static readonly SearchValues<byte> Escaped = SearchValues.Create([
+    public static readonly SearchValues<byte> Escaped = SearchValues.Create([
         .. Enumerable.Range(0, ' ').Append('"').Append('\\').Select(value => (byte)value),
     ]);
 

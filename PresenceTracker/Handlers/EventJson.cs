@@ -30,7 +30,7 @@ internal static class EventJson
         if (key != KeyChange.None)
             json.WriteString("keyChange", key == KeyChange.Came ? "came" : "went");
         json.WritePropertyName("meta");
-        json.WriteRawValue(InOneLine(presence.Meta.Utf8.Span), skipInputValidation: true);
+        json.WriteRawValue(presence.MetaUtf8.Span, skipInputValidation: true);
         json.WriteString("ref", presence.Ref);
         if (change.Previous is { } previous)
             json.WriteString("previousRef", previous.Ref);
@@ -65,18 +65,6 @@ internal static class EventJson
             PresenceEventKind.Left => "left",
             _ => "updated",
         };
-
-    /// <summary>A line break would end a server-sent event. JSON allows one only where a space means the same.</summary>
-    private static ReadOnlySpan<byte> InOneLine(ReadOnlySpan<byte> json)
-    {
-        if (json.IndexOfAny((byte)'\n', (byte)'\r') < 0)
-            return json;
-
-        var line = json.ToArray();
-        line.AsSpan().Replace((byte)'\n', (byte)' ');
-        line.AsSpan().Replace((byte)'\r', (byte)' ');
-        return line;
-    }
 
     // A fixed length, so that receivers can compare times as text.
     private static string TextOf(DateTimeOffset at) =>

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -14,6 +15,9 @@ internal static class TopicEndpoints
 {
     // Larger lists are streamed, because a stalled client would keep two copies of a buffered response in memory.
     private const int BufferedListBytesMax = 32 * 1024;
+
+    // Each flush is a system call. With the last chunk, this is about what Kestrel buffers for any response.
+    private const int FlushedBytes = 48 * 1024;
 
     // An application's endpoint filter can read these values by their position, so new parameters go last.
     public static async Task<IResult> ListAsync(
@@ -43,17 +47,24 @@ internal static class TopicEndpoints
 
         var view = hidden.Filter(request.Tracker.List(name));
         var format = new ListFormat(await request.Feeds.Enricher.FetchAsync(view.Topic, view.Keys).ConfigureAwait(false), extras);
-        return PhoenixJson.EstimateBytes(view) > BufferedListBytesMax
+        return PhoenixJson.IsLarger(view, BufferedListBytesMax)
             ? StreamJson(request, WriteChunksAsync)
             : TypedResults.Bytes(JsonText.Of(json => PhoenixJson.WriteState(json, view, format)), "application/json");
 
-        async Task WriteChunksAsync(Stream body)
+        async Task WriteChunksAsync(Stream _)
         {
+            var (writer, unflushed) = (request.Context.Response.BodyWriter, 0);
             foreach (var chunk in PhoenixJson.StateChunks(view, format))
             {
-                await body.WriteAsync(chunk, request.Aborted).ConfigureAwait(false);
+                writer.Write(chunk.Span);
+                if ((unflushed += chunk.Length) < FlushedBytes)
+                    continue;
+
                 await ResponseBody.FlushAsync(request.Context).ConfigureAwait(false);
+                unflushed = 0;
             }
+
+            await ResponseBody.FlushAsync(request.Context).ConfigureAwait(false);
         }
     }
 

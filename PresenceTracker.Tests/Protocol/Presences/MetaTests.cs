@@ -1,9 +1,13 @@
+using System.Text.Encodings.Web;
 using CsCheck;
 
 namespace PresenceTracker.Tests.Protocol.Presences;
 
 public sealed class MetaTests
 {
+    private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
+    private static readonly JsonSerializerOptions Relaxed = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
     [Theory]
     [InlineData("""{"a":"\ud800"}""")]
     [InlineData("""{"\ud800":1}""")]
@@ -27,6 +31,33 @@ public sealed class MetaTests
     [InlineData(new byte[] { (byte)'{', (byte)'"', 0xFF, (byte)'"', (byte)':', (byte)'1', (byte)'}' })]
     [InlineData(new byte[] { (byte)'{', (byte)'"', (byte)'a', (byte)'"', (byte)':', (byte)'"', 0xC3, (byte)'"', (byte)'}' })]
     public void Invalid_UTF8_is_rejected(byte[] utf8) => Assert.Null(Meta.TryParse(utf8, out _));
+
+    [Theory]
+    [InlineData(" {\t\"a b\" :\r\n[ 1.10 , 1E+2, 12345678901234567890 ] } ", """{"a b":[1.10,1E+2,12345678901234567890]}""")]
+    [InlineData("""{"\u0061": "caf\u00E9 \ud83d\ude00 \u003c\/"}""", """{"a":"café 😀 </"}""")]
+    [InlineData(
+        """{"a": "\u0022 \u005C \u000a \u0001 \t", "b": "\\", "c": "\\u0061"}""",
+        """{"a":"\" \\ \n \u0001 \t","b":"\\","c":"\\u0061"}"""
+    )]
+    [InlineData("{ }", "{}")]
+    public void Text_loses_its_whitespace_and_optional_escapes_and_keeps_its_digits(string json, string expected) =>
+        Assert.Equal(expected, Meta.TryParse(json, out _)!.ToString());
+
+    [Fact]
+    public void Compact_text_has_the_same_value_however_it_was_spelled()
+    {
+        var text = Gen.OneOf("a", " ", "é", "😀", "\"", "\\", "/", "\n", "\0", "\u2028", "\\u0061", new string('x', 300)).Array[0, 6];
+        text.Select(pieces => string.Concat(pieces))
+            .ForAll(value =>
+            {
+                var members = new Dictionary<string, string[]> { [value] = [value, value] };
+                var indented = JsonSerializer.Serialize(members, Indented);
+                var meta = Meta.TryParse(indented, out _)!;
+
+                Assert.Equal(members, JsonSerializer.Deserialize<Dictionary<string, string[]>>(meta.Utf8.Span));
+                Assert.Equal(meta.ToString(), Meta.TryParse(JsonSerializer.Serialize(members, Relaxed), out _)!.ToString());
+            });
+    }
 
     [Fact]
     public void Every_accepted_meta_can_be_compared_structurally()
