@@ -150,11 +150,15 @@ internal static partial class HostApplication
         const string Requests = "Microsoft.AspNetCore.Hosting.Diagnostics";
         if (levels[Requests] is null && builder.Configuration[$"Logging:Console:LogLevel:{Requests}"] is null)
         {
-            // A rule for a provider overrides every rule without one.
-            builder.Logging.AddFilter(Requests, LogLevel.Warning).AddFilter<ConsoleLoggerProvider>(Requests, LogLevel.Warning);
+            // Its warnings are about the startup. While it is on at any level, each request also gets a log scope and an activity.
+            var settings = builder.Configuration.GetSection("Logging").AsEnumerable();
+            var usesScopes = settings.Any(setting => setting.Key.EndsWith("IncludeScopes", StringComparison.OrdinalIgnoreCase));
             builder.Services.Configure<LoggerFilterOptions>(filters =>
-                filters.Rules.Add(new("EventLog", Requests, LogLevel.Warning, null))
-            );
+            {
+                // A rule for a provider overrides every rule without one.
+                foreach (var provider in (string?[])[null, typeof(ConsoleLoggerProvider).FullName, "EventLog"])
+                    filters.Rules.Add(new(provider, Requests, LogLevel.Warning, (_, _, _) => usesScopes || !hasStarted()));
+            });
         }
     }
 

@@ -38,7 +38,13 @@ internal sealed class RequestLimitsMiddleware(RequestDelegate next)
         }
 
         var headers = context.Request.Headers;
-        var bytes = headers.Sum(header => header.Value.Sum(value => header.Key.Length + (value?.Length ?? 0) + ": \r\n".Length));
+        var bytes = 0;
+        foreach (var (name, values) in headers)
+        {
+            foreach (var text in values)
+                bytes += name.Length + (text?.Length ?? 0) + ": \r\n".Length;
+        }
+
         if (Exceeds(context, bytes, HeaderBytesMax) || headers.Count > HeadersMax)
         {
             var (value, allowed) = ($"{headers.Count} with {bytes} bytes", $"at most {HeadersMax} with {HeaderBytesMax} bytes");

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using PresenceTracker.SignalR.Http;
@@ -62,10 +63,12 @@ internal static class ApiKey
         return SubprotocolTokenOf(request) is { } sent && AreEqual(sent.Replace('-', '+').Replace('_', '/'), expected);
     }
 
-    // Comparing hashes takes constant time even if the lengths differ.
-    private static bool AreEqual(string given, string key) =>
-        CryptographicOperations.FixedTimeEquals(
-            SHA256.HashData(Encoding.UTF8.GetBytes(given)),
-            SHA256.HashData(Encoding.UTF8.GetBytes(key))
-        );
+    // The time depends only on the length of the given text: if the key has another length, the text is compared with itself.
+    private static bool AreEqual(string given, string key)
+    {
+        var hasSameLength = given.Length == key.Length;
+        var other = hasSameLength ? key : given;
+        return CryptographicOperations.FixedTimeEquals(MemoryMarshal.AsBytes(given.AsSpan()), MemoryMarshal.AsBytes(other.AsSpan()))
+            && hasSameLength;
+    }
 }

@@ -44,7 +44,7 @@ internal sealed partial class CookieOrigins(
         endpoints.Add(endpoint =>
         {
             var next = endpoint.RequestDelegate!;
-            endpoint.RequestDelegate = context => GuardAsync(context, next);
+            endpoint.RequestDelegate = context => HasCookieUser(context) ? GuardAsync(context, next) : next(context);
         });
         return endpoints;
     }
@@ -58,9 +58,10 @@ internal sealed partial class CookieOrigins(
     }
 
     public static ValueTask<bool> IsAllowedAsync(HttpContext context) =>
-        context.Request.Headers.Cookie.Count > 0 && context.User.Identities.Any(identity => identity.IsAuthenticated)
-            ? context.RequestServices.GetRequiredService<CookieOrigins>().CheckAsync(context)
-            : new(true);
+        HasCookieUser(context) ? context.RequestServices.GetRequiredService<CookieOrigins>().CheckAsync(context) : new(true);
+
+    private static bool HasCookieUser(HttpContext context) =>
+        context.Request.Headers.Cookie.Count > 0 && context.User.Identities.Any(identity => identity.IsAuthenticated);
 
     // A scheme can read its token from a cookie, and any page can add a token that the scheme ignores. So only the scheme can tell.
     private static async Task<bool> NeedsNoCookieAsync(HttpContext context) =>

@@ -31,16 +31,27 @@ internal static class ApiFilters
     }
 
     /// <summary>Requires the API key, or what stands in for it, before the request body is read.</summary>
-    public static async ValueTask<object?> RequireBackendAsync(EndpointFilterInvocationContext call, EndpointFilterDelegate next) =>
-        await new ApiRequest(call.HttpContext).MayUseBackendRoutesAsync().ConfigureAwait(false)
-            ? await next(call).ConfigureAwait(false)
-            : Problems.Unauthorized(call.HttpContext.Response);
+    public static ValueTask<object?> RequireBackendAsync(EndpointFilterInvocationContext call, EndpointFilterDelegate next)
+    {
+        // Not async, because a request would have to resume in each filter that awaits its handler.
+        var check = new ApiRequest(call.HttpContext).MayUseBackendRoutesAsync();
+        return check is { IsCompletedSuccessfully: true, Result: true } ? next(call) : AwaitAsync(check, call, next);
+
+        static async ValueTask<object?> AwaitAsync(Task<bool> check, EndpointFilterInvocationContext call, EndpointFilterDelegate next) =>
+            await check.ConfigureAwait(false) ? await next(call).ConfigureAwait(false) : Problems.Unauthorized(call.HttpContext.Response);
+    }
 
     /// <summary>Applies bans and <c>AllowAnonymous</c> to routes that the authorizer does not decide.</summary>
-    public static async ValueTask<object?> CheckCallerAsync(EndpointFilterInvocationContext call, EndpointFilterDelegate next)
+    public static ValueTask<object?> CheckCallerAsync(EndpointFilterInvocationContext call, EndpointFilterDelegate next)
     {
-        await new ApiRequest(call.HttpContext).CheckCallerAsync().ConfigureAwait(false);
-        return await next(call).ConfigureAwait(false);
+        var check = new ApiRequest(call.HttpContext).CheckCallerAsync();
+        return check.IsCompletedSuccessfully ? next(call) : AwaitAsync(check, call, next);
+
+        static async ValueTask<object?> AwaitAsync(Task check, EndpointFilterInvocationContext call, EndpointFilterDelegate next)
+        {
+            await check.ConfigureAwait(false);
+            return await next(call).ConfigureAwait(false);
+        }
     }
 
     /// <summary>For writes that a starting node serves or delays. The wait for peers has no timeout.</summary>

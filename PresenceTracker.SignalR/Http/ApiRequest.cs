@@ -14,6 +14,8 @@ namespace PresenceTracker.SignalR.Http;
 /// </summary>
 internal sealed class ApiRequest(HttpContext context)
 {
+    private bool? _hasApiKey;
+
     /// <summary>Marks the data endpoints of the admin page.</summary>
     public static object AdminPageMetadata { get; } = new();
 
@@ -21,11 +23,11 @@ internal sealed class ApiRequest(HttpContext context)
 
     public CancellationToken Aborted => context.RequestAborted;
 
-    public SessionRegistry Sessions { get; } = context.RequestServices.GetRequiredService<SessionRegistry>();
+    public SessionRegistry Sessions => field ??= context.RequestServices.GetRequiredService<SessionRegistry>();
 
-    public AccessPolicy Policy { get; } = context.RequestServices.GetRequiredService<AccessPolicy>();
+    public AccessPolicy Policy => field ??= context.RequestServices.GetRequiredService<AccessPolicy>();
 
-    public PresenceApiOptions Options { get; } = context.RequestServices.GetRequiredService<IOptions<PresenceApiOptions>>().Value;
+    public PresenceApiOptions Options => field ??= context.RequestServices.GetRequiredService<IOptions<PresenceApiOptions>>().Value;
 
     public Tracker Tracker => Sessions.Tracker;
 
@@ -35,11 +37,11 @@ internal sealed class ApiRequest(HttpContext context)
 
     public EventStreamSlots StreamSlots => field ??= context.RequestServices.GetRequiredService<EventStreamSlots>();
 
-    public PresenceCaller Caller => new(context.Connection.Id, Sessions.Options.UserIdOf(context.User), context.User);
+    public PresenceCaller Caller => field ??= new(context.Connection.Id, Sessions.Options.UserIdOf(context.User), context.User);
 
     public bool IsAdminPage => context.GetEndpoint()?.Metadata.Contains(AdminPageMetadata) == true;
 
-    public bool HasApiKey => ApiKey.IsInHeader(context.Request, Options);
+    public bool HasApiKey => _hasApiKey ??= ApiKey.IsInHeader(context.Request, Options);
 
     /// <summary>Null if the node is ready. Only a caller with the API key gets the addresses of other nodes.</summary>
     public string? WhyNotReady => Tracker.IsReady ? null : Tracker.ExplainNotReady(namesPeers: HasApiKey);
@@ -64,7 +66,7 @@ internal sealed class ApiRequest(HttpContext context)
     }
 
     /// <summary>Development needs no API key, but an application with authentication admits no anonymous caller there either.</summary>
-    public async ValueTask<bool> MayUseBackendRoutesAsync() =>
+    public async Task<bool> MayUseBackendRoutesAsync() =>
         Options.ApiKey is not null
             ? HasApiKey
             : Trust == Trust.Backend
@@ -74,7 +76,7 @@ internal sealed class ApiRequest(HttpContext context)
                 );
 
     /// <exception cref="PresenceRefusedException">The caller is banned everywhere or must sign in, or bans cannot be loaded.</exception>
-    public async ValueTask CheckCallerAsync()
+    public async Task CheckCallerAsync()
     {
         if (HasApiKey)
             return;
@@ -227,8 +229,17 @@ internal sealed class ApiRequest(HttpContext context)
         bool outlivesCaller = false
     )
     {
-        var credentials = new Credentials { SignInId = CookieSignIn.Of(context)?.Id };
-        using var session = new StreamClient(this, Caller, credentials)
+        var (caller, credentials) = (Caller, new Credentials { SignInId = CookieSignIn.Of(context)?.Id });
+
+        // A session repeats a check that a ban or a sign-out overtakes, and limits the authorizer's time. Here, neither can happen.
+        if (!Policy.HasAuthorizer && caller.IsAnonymous && credentials.SignInId is null)
+        {
+            (await Bans.WaitUntilLoadedAsync(Tracker, mayActFirst: false, Aborted).ConfigureAwait(false))?.Throw();
+            var allowed = await check(RequesterOf(caller) with { Trust = Trust }, Aborted).ConfigureAwait(false);
+            return (allowed, reads ? await Policy.GetHiddenKeysAsync(caller, Aborted).ConfigureAwait(false) : HiddenKeys.None);
+        }
+
+        using var session = new StreamClient(this, caller, credentials)
         {
             Aborted = outlivesCaller ? default : Aborted,
             Trust = Trust,

@@ -136,6 +136,7 @@ public static class PresenceApiEndpoints
         api.MapPut("topics/{topic}/presences/{key}", LeaseEndpoints.TrackAsync)
             .WithName("TrackPresence")
             .WithSummary("Tracks a key in a topic for the duration of a lease, or renews the lease. The body is the meta, a JSON object.")
+            .Produces<TrackedRef>()
             .Accepts<JsonObject>(isOptional: true, "application/json", RequestBody.AnyContentType)
             .ProducesProblem(StatusCodes.Status413PayloadTooLarge);
 

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Microsoft.AspNetCore.Http.HttpResults;
 using PresenceTracker.Load;
 using PresenceTracker.Protocol.Replication;
@@ -9,7 +10,7 @@ namespace PresenceTracker.SignalR.Http.Endpoints;
 /// <summary>Lets a backend track a presence for a user. It stays listed while the backend renews its lease through any node.</summary>
 internal static class LeaseEndpoints
 {
-    public static async Task<Ok<TrackedRef>> TrackAsync(
+    public static async Task<IResult> TrackAsync(
         PathName topic,
         PathName key,
         string? lease,
@@ -29,7 +30,7 @@ internal static class LeaseEndpoints
         if (!await HasRoomForAsync(track, request.Tracker).ConfigureAwait(false))
             Refusal.Full.Throw();
         var result = await request.Tracker.TrackOrUpdateAsync(track, request.Aborted).ConfigureAwait(false);
-        return TypedResults.Ok(new TrackedRef(result.Ref!));
+        return new JsonBody(new TrackedRef(result.Ref!).WriteTo, "application/json; charset=utf-8");
     }
 
     /// <summary>Checks the bans, and lets the authorizer stamp the meta and hide the presence. It never reveals a hidden one.</summary>
@@ -78,4 +79,12 @@ internal static class LeaseEndpoints
 }
 
 /// <param name="Ref">The presence's ref, as its readers see it in phx_ref.</param>
-internal sealed record TrackedRef(string Ref);
+internal sealed record TrackedRef(string Ref)
+{
+    public void WriteTo(Utf8JsonWriter json)
+    {
+        json.WriteStartObject();
+        json.WriteString("ref"u8, Ref);
+        json.WriteEndObject();
+    }
+}

@@ -49,7 +49,7 @@ internal static class TopicEndpoints
         var format = new ListFormat(await request.Feeds.Enricher.FetchAsync(view.Topic, view.Keys).ConfigureAwait(false), extras);
         return PhoenixJson.IsLarger(view, BufferedListBytesMax)
             ? StreamJson(request, WriteChunksAsync)
-            : TypedResults.Bytes(JsonText.Of(json => PhoenixJson.WriteState(json, view, format)), "application/json");
+            : new JsonBody(json => PhoenixJson.WriteState(json, view, format), "application/json");
 
         async Task WriteChunksAsync(Stream _)
         {

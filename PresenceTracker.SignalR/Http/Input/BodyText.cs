@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Unicode;
 
 namespace PresenceTracker.SignalR.Http.Input;
 
@@ -15,6 +16,10 @@ internal static class BodyText
 
     public static byte[] ToUtf8(byte[] body)
     {
+        // Not with a byte order mark, whose other forms are invalid UTF-8 or begin with zero.
+        if (body is [] or [> 0 and < 0x80, ..] && Utf8.IsValid(body))
+            return body;
+
         using var text = Open(new MemoryStream(body));
         return Encoding.UTF8.GetBytes(text.ReadToEnd());
     }

@@ -8,6 +8,9 @@ internal static class QueryParameters
     private const string DefaultLease = "30s";
     private const string DefaultOwner = "http";
 
+    // A backend sends the same values with most requests, and a duration takes microseconds to parse.
+    private static ParsedLease? _lastLease;
+
     public static bool IsSet(string? value, string name) => ParseFlag(value, name) == true;
 
     /// <returns>Null if the parameter is absent.</returns>
@@ -28,10 +31,12 @@ internal static class QueryParameters
     public static Owner ParseLease(string? lease, string? owner)
     {
         CheckNotEmpty(owner, "owner");
+        if (_lastLease is { } last && (last.Lease, last.Name) == (lease, owner))
+            return last.Owner;
 
         try
         {
-            return Owner.ParseLease(lease ?? DefaultLease, owner ?? DefaultOwner);
+            return (_lastLease = new(lease, owner, Owner.ParseLease(lease ?? DefaultLease, owner ?? DefaultOwner))).Owner;
         }
         catch (LimitExceededException refused)
         {
@@ -41,4 +46,6 @@ internal static class QueryParameters
 
     public static LimitExceededException Invalid(string name, string value, string allowed) =>
         new(name, value, allowed, $"the parameter {name}");
+
+    private sealed record ParsedLease(string? Lease, string? Name, Owner Owner);
 }

@@ -12,7 +12,7 @@ namespace PresenceTracker.SignalR.Http.Routing;
 /// </summary>
 internal sealed class PathNamesMiddleware(RequestDelegate next, EndpointDataSource? endpoints = null)
 {
-    private static readonly object SkippedKey = new();
+    private static readonly Skipped Marker = new();
 
     // Other paths below a topic belong to the application.
     private static readonly string[][] Routes =
@@ -37,7 +37,7 @@ internal sealed class PathNamesMiddleware(RequestDelegate next, EndpointDataSour
     }
 
     /// <summary>If true, the application's middleware has not seen the real names, so the API must not serve the request.</summary>
-    public static bool HasSkipped(HttpContext context) => context.Items.ContainsKey(SkippedKey);
+    public static bool HasSkipped(HttpContext context) => context.Features.Get<Skipped>() is not null;
 
     public Task InvokeAsync(HttpContext context)
     {
@@ -61,7 +61,7 @@ internal sealed class PathNamesMiddleware(RequestDelegate next, EndpointDataSour
         {
             var normalized = RawPath.Split(routed.TrimEnd('/'));
             if (normalized.Contains(RawPath.Placeholder) && RouteAtEndOf(normalized) is not null)
-                context.Items[SkippedKey] = true;
+                context.Features.Set(Marker);
 
             // Reject a path that matches only after normalization, because it could bypass a proxy's access rules.
             return IsRoute(normalized) && !TrySkip(context, prefixLength: 0)
@@ -69,12 +69,21 @@ internal sealed class PathNamesMiddleware(RequestDelegate next, EndpointDataSour
                 : next(context);
         }
 
-        var (prefix, sent) = (segments[..^route.Length], segments[^route.Length..]);
+        var hasDotSegment = HasDotSegment(segments);
+        if (!hasDotSegment && !segments.Contains(RawPath.Placeholder))
+            return next(context);
+
+        return RestoreNamesAsync(context, segments, route, hasDotSegment);
+    }
+
+    private Task RestoreNamesAsync(HttpContext context, string[] segments, string[] route, bool hasDotSegment)
+    {
+        var (request, prefix, sent) = (context.Request, segments[..^route.Length], segments[^route.Length..]);
         string[] named = [.. sent.Zip(route, (segment, part) => IsName(part) ? RawPath.NameOf(segment, request, part[1..^1]) : segment)];
         if (named.Contains(""))
             return next(context); // PathNamesPolicy rejects it, if the route is ours.
 
-        if ((!named.SequenceEqual(sent) || sent.Any(RawPath.IsDotSegment)) && !TrySkip(context, prefix.Length))
+        if ((!named.SequenceEqual(sent) || hasDotSegment) && !TrySkip(context, prefix.Length))
         {
             var decoded = prefix
                 .Concat(named)
@@ -112,7 +121,7 @@ internal sealed class PathNamesMiddleware(RequestDelegate next, EndpointDataSour
         if (!Mapped.BelongsToApplication(path, Math.Min(prefixLength, path.Length)))
             return false;
 
-        context.Items[SkippedKey] = true;
+        context.Features.Set(Marker);
         return true;
     }
 
@@ -124,17 +133,43 @@ internal sealed class PathNamesMiddleware(RequestDelegate next, EndpointDataSour
 
     private static bool IsName(string part) => part[0] == '{';
 
-    private static string[]? RouteAtEndOf(string[] segments) =>
-        Array.Find(Routes, route =>
-            route.Length <= segments.Length
-            && segments[^route.Length..]
-                .Zip(route)
-                .All(pair => IsName(pair.Second) || pair.Second.Equals(pair.First, StringComparison.OrdinalIgnoreCase))
-            && !segments[..^route.Length].Any(RawPath.IsDotSegment)
-        );
+    private static string[]? RouteAtEndOf(ReadOnlySpan<string> segments)
+    {
+        foreach (var route in Routes)
+        {
+            if (route.Length <= segments.Length && Matches(segments[^route.Length..], route) && !HasDotSegment(segments[..^route.Length]))
+                return route;
+        }
+
+        return null;
+    }
+
+    private static bool Matches(ReadOnlySpan<string> segments, string[] route)
+    {
+        for (var i = 0; i < route.Length; i++)
+        {
+            if (!IsName(route[i]) && !route[i].Equals(segments[i], StringComparison.OrdinalIgnoreCase))
+                return false;
+        }
+
+        return true;
+    }
+
+    private static bool HasDotSegment(ReadOnlySpan<string> segments)
+    {
+        foreach (var segment in segments)
+        {
+            if (RawPath.IsDotSegment(segment))
+                return true;
+        }
+
+        return false;
+    }
 
     private static Task RejectAsync(HttpContext context, string reason) =>
         Refusal.Invalid(reason).ToProblem(context.Response).ExecuteAsync(context);
+
+    private sealed class Skipped;
 }
 
 /// <summary>Puts <see cref="PathNamesMiddleware"/> before the routing of the application, wherever that is.</summary>

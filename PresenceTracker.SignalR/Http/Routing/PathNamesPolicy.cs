@@ -39,9 +39,8 @@ internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
     /// <returns>Why the request is invalid; null if the values now hold the names.</returns>
     internal static string? ReadNames(HttpContext context, RoutePattern pattern, RouteValueDictionary? values)
     {
-        var parts = pattern.PathSegments.Select(segment => segment.Parts[0]).ToArray();
-        var route = parts[IndexOfApi(pattern)..];
-        if (route[1] is not RoutePatternLiteralPart { Content: "topics" or "keys" or "presences" })
+        var (route, api) = (pattern.PathSegments, IndexOfApi(pattern));
+        if (route[api + 1].Parts[0] is not RoutePatternLiteralPart { Content: "topics" or "keys" or "presences" })
             return null;
         if (PathNamesMiddleware.HasSkipped(context))
             return "The path is ambiguous. Use the API's own route, and percent-encode only the topic and the key.";
@@ -49,16 +48,16 @@ internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
             return "The query is not percent-encoded UTF-8.";
 
         var segments = RawPath.Split(RawPath.Of(context).TrimEnd('/'));
-        foreach (var (index, part) in route.Index())
+        for (var index = api; index < route.Count; index++)
         {
-            if (part is not RoutePatternParameterPart { Name: var parameter })
+            if (route[index].Parts[0] is not RoutePatternParameterPart { Name: var parameter })
                 continue;
 
             var routed = RawPath.WithSlashes($"{values![parameter]}");
-            var name = RawPath.NameOf(Uri.EscapeDataString(routed), context.Request, parameter);
-            if (segments.ElementAtOrDefault(^(route.Length - index)) is { } segment)
+            string? name = null;
+            if (route.Count - index is var fromEnd && fromEnd <= segments.Length)
             {
-                var sent = RawPath.NameOf(segment, context.Request, parameter);
+                var sent = RawPath.NameOf(segments[^fromEnd], context.Request, parameter);
                 if (RawPath.Decode(sent) is not { } decoded)
                 {
                     return $"The segment \"{Excerpt.Of(sent)}\" of the path is not percent-encoded UTF-8.";
@@ -69,6 +68,7 @@ internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
                     name = sent;
             }
 
+            name ??= RawPath.NameOf(Uri.EscapeDataString(routed), context.Request, parameter);
             if (name.Length == 0)
                 return RawPath.EmptyName;
 
@@ -79,8 +79,13 @@ internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
     }
 
     /// <summary>The segments before this index are those of the application's route groups.</summary>
-    internal static int IndexOfApi(RoutePattern pattern) =>
-        pattern.PathSegments.Index().Last(segment => segment.Item.Parts[0] is RoutePatternLiteralPart { Content: "api" }).Index;
+    internal static int IndexOfApi(RoutePattern pattern)
+    {
+        var index = pattern.PathSegments.Count - 1;
+        while (pattern.PathSegments[index].Parts[0] is not RoutePatternLiteralPart { Content: "api" })
+            index--;
+        return index;
+    }
 
     internal static bool IsApiEndpoint(Endpoint endpoint) => endpoint.Metadata.GetMetadata<PathNamesPolicy>() is not null;
 
