@@ -87,7 +87,7 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
         await dan.Page.EvaluateAsync("location.hash = ''");
         await Expect(dan.MessageInput).ToBeEmptyAsync();
         await (await post.Task.InTime()).AbortAsync();
-        await Expect(dan.Page.Locator(".composer").GetByRole(AriaRole.Alert)).ToBeVisibleAsync();
+        await Expect(dan.Page.Locator(".composer").GetByRole(AriaRole.Alert)).ToContainTextAsync("The server does not respond.");
         await dan.Page.EvaluateAsync("location.hash = 'random'");
         await Expect(dan.MessageInput).ToHaveValueAsync("one two three");
         Assert.Empty(dan.ScriptErrors);

@@ -1,5 +1,8 @@
 // The server's HTTP API, and the demonstration sign-in. The user is stored per tab, so one browser can act as several users.
 
+// Without it, one request to a frozen node would hold up all later messages.
+const TIMEOUT_MS = 15_000;
+
 let latest = { token: "", reuseUntil: 0 };
 
 export const getSignedInUserId = (): string | null => sessionStorage.getItem("userId");
@@ -38,6 +41,9 @@ async function fetchJson<T>(method: string, path: string, body?: object, headers
     method,
     headers: { "Content-Type": "application/json", ...headers },
     body: JSON.stringify(body),
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  }).catch((cause: unknown) => {
+    throw new Error("The server does not respond.", { cause });
   });
   const json: unknown = response.headers.get("Content-Type")?.includes("json") ? await response.json() : undefined;
   if (!response.ok) {
