@@ -19,7 +19,9 @@ internal sealed class HubClients(HubWorkload workload, ClientPlans plans, int[] 
     private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan DeliveryTimeout = TimeSpan.FromSeconds(60);
 
-    private readonly int[] _updateOrder = Shuffled(plans.Updaters);
+    private readonly int[] _updateOrder = Array.FindAll(Shuffled(plans.Updaters), user =>
+        !workload.HasOneSenderPerRoom || user % workload.RoomSize == user / workload.RoomSize % 2
+    );
     private readonly Client[] _clients = new Client[UsersMax];
     private readonly Queue<Client> _visitors = new();
     private readonly Lock _lock = new();

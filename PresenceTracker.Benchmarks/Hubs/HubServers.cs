@@ -17,6 +17,8 @@ internal sealed class HubServers(HubProcess first, HubProcess second, Process? r
 
     public static Task<HubServers> StartWithRoomsAsync() => StartClusterAsync(PresenceHubProgram.OursWithRooms, usesPgo: true);
 
+    public static Task<HubServers> StartWithStatesAsync() => StartClusterAsync(PresenceHubProgram.OursWithStates, usesPgo: true);
+
     public static Task<HubServers> StartWithViewsAsync() => StartClusterAsync(PresenceHubProgram.OursWithViews, usesPgo: false);
 
     /// <returns>Null if <c>redis-server</c> is not on the PATH.</returns>

@@ -5,6 +5,9 @@ namespace PresenceTracker.Benchmarks.Hubs;
 /// <param name="RoomSize">The size of each room, where a change is a meta update. Null for an online list, where it is a login.</param>
 internal sealed record HubWorkload(string Name, int Users, int? RoomSize, int ChangesPerSecond, Display Display = Display.FullList)
 {
+    /// <summary>Whether one member of each room makes all its changes. Those members alternate between the servers.</summary>
+    public bool HasOneSenderPerRoom { get; init; }
+
     public string DescribeRooms() => $"{Users:n0} clients in rooms of {RoomSize}, with {ChangesPerSecond:n0} updates per second in total";
 }
 

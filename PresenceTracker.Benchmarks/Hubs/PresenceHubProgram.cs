@@ -26,7 +26,10 @@ internal static class PresenceHubProgram
     /// <summary>Selects the tracker, and serves <c>RoomsHub</c> in place of the built-in hub.</summary>
     public const string OursWithRooms = "presence-rooms";
 
-    /// <param name="kind">One of the three constants above, <see cref="HubProgram.Ours"/> or <see cref="HubProgram.Redis"/>.</param>
+    /// <summary>Selects the tracker, and serves <see cref="StatesHub"/> in place of the built-in hub.</summary>
+    public const string OursWithStates = "presence-states";
+
+    /// <param name="kind">One of the four constants above, <see cref="HubProgram.Ours"/> or <see cref="HubProgram.Redis"/>.</param>
     /// <param name="endpoint">The node to join, or the port of Redis.</param>
     public static async Task RunAsync(string kind, string? endpoint)
     {
@@ -49,6 +52,8 @@ internal static class PresenceHubProgram
         var signalR = builder.Services.AddSignalR().AddPresence();
         if (kind == OursWithRooms)
             RoomsHub.AddTo(signalR);
+        if (kind == OursWithStates)
+            StatesHub.AddTo(signalR);
         if (kind == OursWithOnlineList)
         {
             signalR.AddPresenceBackplane();
@@ -63,7 +68,9 @@ internal static class PresenceHubProgram
         await using var app = builder.Build();
         if (kind == OursWithRooms)
             app.MapHub<RoomsHub>(RoomsPath);
-        if (kind != OursWithRooms)
+        else if (kind == OursWithStates)
+            app.MapHub<StatesHub>(RoomsPath);
+        else
             app.MapPresenceHub(RoomsPath);
         MapPages(app);
         if (kind == OursWithViews)

@@ -37,6 +37,8 @@ internal static class ScenarioCatalog
             new SubscriptionsScenario(),
             new HubScenario(withPeers, isBrief),
             new RoomsScenario(),
+            new RoomStatesScenario(),
+            new LobbiesScenario(),
             new CursorsScenario(withPeers, isBrief),
             new OrdinaryLoadScenario(withPeers),
             new MassLoginScenario(),

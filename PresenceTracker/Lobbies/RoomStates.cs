@@ -114,7 +114,7 @@ internal sealed class RoomStates(INodeContext node, PresenceSettings settings, F
         }
         catch (OperationCanceledException) when (!token.IsCancellationRequested)
         {
-            throw new TimeoutException($"Failed to update the state of '{room}', because earlier updates have run for 30 seconds.");
+            throw new TimeoutException($"Failed to update the state of the topic '{room}', because earlier updates have run for 30 s.");
         }
     }
 
