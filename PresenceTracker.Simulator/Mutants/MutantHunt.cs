@@ -34,13 +34,19 @@ internal sealed class MutantHunt(SourceTree sources, Type simulation)
         return null;
     }
 
-    /// <summary>A bug in event reporting needs a run with an event receiver. Small clusters run several times faster.</summary>
+    /// <summary>
+    /// A bug in event reporting needs a run with an event receiver, and small clusters run several times faster. A bug in rooms needs a
+    /// seed that runs their simulation.
+    /// </summary>
     private static IEnumerable<ulong> SeedsFor(ImmutableArray<SourceEdit> edits)
     {
         var seeds = Enumerable.Range(1, int.MaxValue).Select(seed => (ulong)seed);
-        return edits.Any(edit => edit.File.Contains("/Reporting/", StringComparison.Ordinal))
-            ? seeds.Where(seed => SwarmOptions.Draw(seed) is { Reporting: not null, Nodes: <= ReportingNodesMax })
+        return Changes("/Reporting/") ? seeds.Where(seed => SwarmOptions.Draw(seed) is { Reporting: not null, Nodes: <= ReportingNodesMax })
+            : Changes("/Rooms/Admission") ? seeds.Select(seed => seed * AdmissionSimulation.SeedInterval)
+            : Changes("/Rooms/") ? seeds.Select(seed => seed * RoomStateSimulation.SeedInterval)
             : seeds;
+
+        bool Changes(string path) => edits.Any(edit => edit.File.Contains(path, StringComparison.Ordinal));
     }
 }
 
