@@ -257,6 +257,22 @@ tests:
             exp_annotations:
               summary: Prometheus has had no staging targets for 5 minutes
               description: No other alert can fire for this cluster. Check that nodes are running, and that the Prometheus job named staging discovers them.
+  - name: The nodes also export through OTLP for a while, under a job without targets, and one has replaced a crashed pod
+    interval: 1m
+    input_series:
+      - { series: 'up{job="presence", instance="a:5000"}', values: "1x40" }
+      - { series: 'presence_nodes{job="presence", node="a:4053", state="Down"}', values: "1x40" }
+      - { series: 'presence_nodes{job="presence-tracker", node="a:4053", state="Down"}', values: "1x20" }
+    promql_expr_test:
+      - { expr: "count_over_time(ALERTS[40m])", eval_time: 40m, exp_samples: [] }
+  - name: A cluster that only exports through OTLP loses a node
+    interval: 1m
+    input_series:
+      - { series: 'presence_nodes{job="presence-tracker", node="a:4053", state="Down"}', values: "1x10" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS)
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="PresenceNodeDown"}', value: 1 }]
   - name: A webhook receiver fails for ten minutes, and another for one
     interval: 1m
     input_series:

@@ -18,10 +18,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has been unreachable for one minute"
           description: Either the node has stopped and its users have reconnected to other nodes, or Prometheus cannot reach it. If it has stopped, find the cause and restart it.
+      - record: job:presence:scraped
+        # Nodes that export through OTLP have a job too, which never has targets.
+        expr: group by (job) (presence_nodes and on (job) up)
       - alert: PresenceUnseen
         # The other rules need a time series, and there is none when Prometheus discovers no node.
         expr: >-
-          group by (job) (last_over_time(presence_nodes[1d])) unless on (job) up
+          group by (job) (last_over_time(job:presence:scraped[1d])) unless on (job) up
           or absent(up{job="presence"}) unless on () last_over_time(presence_nodes[1d])
         for: 5m
         labels: { severity: page }
@@ -30,10 +33,12 @@ groups:
           description: No other alert can fire for this cluster. Check that nodes are running, and that the Prometheus job named {{ $labels.job }} discovers them.
       - alert: PresenceNodeDown
         # A crashed pod stays listed as down after it was replaced. That is no problem if the node reaches every target of Prometheus.
+        # If a scraped node also exports through OTLP, only its scraped job can tell.
         expr: >-
           max by (job, node) (presence_nodes{state="Down"}) > 0
           unless (sum by (job, node) (presence_nodes{state=~"Up|Suspect"}) or sum by (job, node) (presence_nodes{state="Down"}) * 0) + 1
           >= on (job) group_left count by (job) (up)
+          unless on (job, node) (presence_nodes unless on (job) up and on (node) (presence_nodes and on (job) up))
         for: 5m
         labels: { severity: page }
         annotations:
