@@ -46,7 +46,7 @@ public sealed class TelemetryTests
 
     [Theory]
     [InlineData("http/protobuf", "401")]
-    [InlineData("grpc", "Unauthenticated")]
+    [InlineData("grpc", "Unauthenticated.*of ann@project.example")]
     public async Task A_rejected_export_is_logged_once_and_without_secrets(string protocol, string cause)
     {
         await using var collector = await LoopbackServer.StartAsync(
@@ -66,8 +66,10 @@ public sealed class TelemetryTests
         host.Terminate();
         await host.AssertCleanExitAsync();
 
-        var warning = Assert.Single(host.Log.Split('\n'), line => line.Contains("export telemetry", StringComparison.Ordinal));
-        Assert.Matches($"warn: .*{collector.Origin}.*{cause}", warning);
+        // The shutdown also exports the spans of the startup, which get a warning of their own.
+        var lines = host.Log.Split('\n').Where(line => !line.Contains("export telemetry (traces", StringComparison.Ordinal));
+        var warning = Assert.Single(lines, line => line.Contains("export telemetry", StringComparison.Ordinal));
+        Assert.Matches($@"warn: .*\(metrics\b.*{collector.Origin}.*{cause}", warning);
         Assert.DoesNotContain("hunter", host.Log, StringComparison.Ordinal);
 
         async Task RejectAsync(HttpContext context)
@@ -77,13 +79,48 @@ public sealed class TelemetryTests
             {
                 context.Response.ContentType = "application/grpc";
                 context.Response.Headers["grpc-status"] = "16";
-                context.Response.Headers["grpc-message"] = "Unknown token hunter-token";
+                context.Response.Headers["grpc-message"] = "Unknown token hunter-token of ann@project.example";
             }
             else
             {
                 context.Response.StatusCode = StatusCodes.Status401Unauthorized;
                 await context.Response.WriteAsync($"Unknown token hunter-token for {context.Request.Path}");
             }
+        }
+    }
+
+    [Theory]
+    [InlineData("http/protobuf", "404", "401")]
+    [InlineData("grpc", "Unimplemented", "Unauthenticated")]
+    public async Task Each_rejected_signal_has_its_own_warning(string protocol, string metricsCause, string tracesCause)
+    {
+        await using var collector = await LoopbackServer.StartAsync(
+            RejectAsync,
+            protocol == "grpc" ? HttpProtocols.Http2 : HttpProtocols.Http1
+        );
+        Dictionary<string, string> variables = new()
+        {
+            ["PRESENCE_OTLP_ENDPOINT"] = $"{collector.Origin}/otlp",
+            ["OTEL_EXPORTER_OTLP_PROTOCOL"] = protocol,
+        };
+        await using var host = await HostProcess.StartAsync(new HostProcessOptions { Variables = variables });
+
+        // The shutdown exports both signals.
+        await host.Http.GetStringAsync("/api/topics/room/count");
+        host.Terminate();
+        await host.AssertCleanExitAsync();
+
+        Assert.Matches($@"export telemetry \(metrics\b.*{metricsCause}", host.Log);
+        Assert.Matches($@"export telemetry \(traces\b.*{tracesCause}", host.Log);
+
+        async Task RejectAsync(HttpContext context)
+        {
+            await RecordAsync(context);
+            var isMetrics = context.Request.Path.Value!.Contains("metrics", StringComparison.Ordinal);
+            if (protocol == "grpc")
+                (context.Response.ContentType, context.Response.Headers["grpc-status"]) = ("application/grpc", isMetrics ? "12" : "16");
+            else
+                context.Response.StatusCode = isMetrics ? StatusCodes.Status404NotFound : StatusCodes.Status401Unauthorized;
         }
     }
 

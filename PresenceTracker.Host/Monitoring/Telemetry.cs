@@ -126,6 +126,7 @@ internal sealed class Telemetry(IConfiguration configuration, Uri? collector)
         var headers = Text($"{Prefix}{signal}_HEADERS");
         return exporter =>
         {
+            ExportFailureLog.NameNextExporter(signal.ToLowerInvariant());
             exporter.Protocol = protocol;
             exporter.Endpoint = protocol == OtlpExportProtocol.HttpProtobuf && signalUrl is null ? WithSignalPath(url, signal) : url;
             exporter.Headers = headers ?? exporter.Headers;

@@ -43,7 +43,8 @@ internal static partial class FailureText
     }
 
     // A password can contain any character, so these two patterns hide as much of the line as could belong to it.
-    [GeneratedRegex("://(?:(?!://).)*@")]
+    // A URL such as https://db.example:5432/chat that ends at a space has no password, so a later email address is not part of it.
+    [GeneratedRegex(@"://(?![\w-]+(?:\.[\w-]+)+(?::\d+)?(?:/[^\s@]*|[.,:;'"")]*)\s)(?:(?!://).)*@")]
     private static partial Regex UserInfo();
 
     [GeneratedRegex(@"((?:password|pwd|secret|token|key) *= *).+", RegexOptions.IgnoreCase)]

@@ -17,6 +17,8 @@ public sealed class LoggedFailureTests : IDisposable
             { "No tunnel to https://db via http://ann:hunter2@proxy", "No tunnel to https://db via http://(hidden)@proxy" },
             { "GET https://vault/keys?code=hunter2 returned 403", "GET https://vault/keys?(hidden) returned 403" },
             { "Cannot open Server=db;Pwd = \"a;hunter 2\"\nTry again.", "Cannot open Server=db;Pwd = (hidden) Try again." },
+            { "Cannot open mysql://ann.lee:1234/hunter@db", "Cannot open mysql://(hidden)@db" },
+            { "https://db.example:5432/chat rejected ann@example.com", "https://db.example:5432/chat rejected ann@example.com" },
             { "No route to https://db:5432/chat.", "No route to https://db:5432/chat." },
         };
 
