@@ -31,20 +31,6 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
 
     public Task DisposeAsync() => chromium.ClosePagesAsync();
 
-    /// <summary>Firefox does that when the user follows a link that ends in a download.</summary>
-    [BrowserFact]
-    public async Task The_list_stays_live_if_the_browser_cancels_its_stream()
-    {
-        var page = await chromium.NewPageAsync();
-        await page.GotoAsync($"{shared.Host.Origin}/?room=download&name=ann");
-        await Expect(Row(page, "ann")).ToContainTextAsync("you");
-
-        await page.RunAndWaitForRequestAsync(() => page.EvaluateAsync("() => window.stop()"), new Regex("/events"));
-        await shared.Host.PutAsync("download", "bob");
-
-        await Expect(Row(page, "bob")).ToBeVisibleAsync();
-    }
-
     [BrowserFact]
     [Trait(Suite.Name, Suite.Gate)]
     public async Task Two_users_on_two_nodes_see_each_other_until_one_node_is_killed()
@@ -104,6 +90,7 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         using var folder = new TestFolder();
         await using var node = await HostProcess.StartAsync("--config", folder.Write("node.conf", "presence.leave-grace = 8 s"));
         var ann = await chromium.OpenAsync(node, "/?room=lobby&name=ann");
+        await Expect(Row(ann, "ann")).ToBeVisibleAsync();
         var bob = await chromium.OpenAsync(node, "/?room=lobby&name=bob");
         await Expect(Row(ann, "bob")).ToBeVisibleAsync();
 
@@ -115,7 +102,7 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
 
         await Expect(Row(ann, "bob")).ToHaveCountAsync(0);
         await Expect(Lines(ann, "left")).ToContainTextAsync(["bob left"]);
-        await Expect(Lines(ann, "joined")).ToHaveCountAsync(2);
+        await Expect(Lines(ann, "joined").Filter(new() { HasText = "bob" })).ToHaveCountAsync(1);
     }
 
     [BrowserFact]
@@ -167,12 +154,14 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         var key = page.GetByLabel("API key");
         var problem = page.Locator("#problem");
 
-        await Expect(problem).ToContainTextAsync("requires the API key");
         await Expect(key).ToBeFocusedAsync();
         await name.FillAsync("ann");
         await page.Keyboard.PressAsync("Enter");
         await Expect(key).ToBeFocusedAsync();
         await page.Keyboard.TypeAsync("secret ");
+        await page.Keyboard.PressAsync("Enter");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Leave" }).PressAsync("Enter");
+        await Expect(name).ToBeFocusedAsync();
         await name.FillAsync(new string('n', 257));
         await page.Keyboard.PressAsync("Enter");
         await Expect(problem).ToContainTextAsync("256");
@@ -249,7 +238,7 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         (await shared.Host.Http.DeleteAsync("/api/presences?key=ann&topic=garden")).Dispose();
         await Expect(Row(page, "ann")).ToHaveCountAsync(0);
 
-        await Expect(page.Locator("#problem")).ToHaveTextAsync("Your presence in garden was ended. You can join again.");
+        await Expect(page.Locator("#notice")).ToContainTextAsync("Your presence in garden was ended. You can join again.");
         await Expect(page.Locator("#own")).ToBeHiddenAsync();
         await JoinButton(page).ClickAsync();
 
@@ -282,24 +271,6 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
     }
 
     [BrowserFact]
-    public async Task A_tab_that_is_opened_hidden_holds_no_stream_until_it_is_shown()
-    {
-        await shared.Host.PutAsync("hidden", "ann");
-        var page = await chromium.NewPageAsync();
-        await page.AddInitScriptAsync("Object.defineProperty(document, 'hidden', { get: () => !window.isShown })");
-        var streams = 0;
-        page.Request += (_, request) => Interlocked.Add(ref streams, request.Url.Contains("/events", StringComparison.Ordinal) ? 1 : 0);
-
-        await page.GotoAsync($"{shared.Host.Origin}/?room=hidden&name=bob");
-        await Expect(page.Locator("#own-name")).ToHaveTextAsync("bob");
-        Assert.Equal(0, streams);
-
-        await page.EvaluateAsync("() => { window.isShown = true; document.dispatchEvent(new Event('visibilitychange')); }");
-        await Expect(Row(page, "ann")).ToBeVisibleAsync();
-        Assert.Equal(1, streams);
-    }
-
-    [BrowserFact]
     public async Task The_admin_page_keeps_showing_why_a_presence_could_not_be_ended()
     {
         await shared.Host.PutAsync("yard", "ann");
@@ -318,12 +289,12 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         await page.GotoAsync($"{shared.Host.Origin}/rooms/#key=ann&topic=yard");
 
         await page.GetByRole(AriaRole.Button, new() { Name = "End" }).ClickAsync();
-        await Expect(page.Locator("#problem")).ToHaveTextAsync("its node is silent");
+        await Expect(page.Locator("#end-problem")).ToHaveTextAsync("its node is silent");
 
         // The page's polls do not overlap, so a second request means that a whole refresh has completed.
         for (var polls = 0; polls < 2; polls++)
             await page.WaitForRequestAsync("**/data/nodes?*");
-        await Expect(page.Locator("#problem")).ToBeVisibleAsync();
+        await Expect(page.Locator("#end-problem")).ToBeVisibleAsync();
     }
 
     [BrowserFact]
@@ -400,12 +371,13 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         await page.WaitForFunctionAsync("() => window.states > 0");
     }
 
+    /// <summary>Drops the replies to a join and to all later calls.</summary>
     private static Task DropHubRepliesAsync(IPage page, Action joined) => page.RouteWebSocketAsync(Hub, socket =>
         {
-            var server = socket.ConnectToServer();
+            var (server, hasJoined) = (socket.ConnectToServer(), false);
             server.OnMessage(frame =>
             {
-                if (!IsCompletion(frame))
+                if (!hasJoined || !IsCompletion(frame))
                 {
                     socket.Send(frame.Text!);
                 }
@@ -414,6 +386,7 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
             {
                 if (IsJoin(frame))
                 {
+                    hasJoined = true;
                     joined();
                 }
 
@@ -421,11 +394,14 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
             });
         });
 
-    private static bool IsJoin(IWebSocketFrame frame) => frame.Text?.Contains("\"target\":\"Join\"", StringComparison.Ordinal) == true;
+    private static bool IsJoin(IWebSocketFrame frame) => JoinCall.IsMatch(frame.Text ?? "");
 
     // In SignalR's protocol, a message of type 3 is the reply to a call.
     private static bool IsCompletion(IWebSocketFrame frame) => frame.Text?.Contains("\"type\":3", StringComparison.Ordinal) == true;
 
     [GeneratedRegex(@"/hubs/presence(\?|$)")]
     private static partial Regex Hub { get; }
+
+    [GeneratedRegex("\"target\":\"(Join|TrackPresence)\"")]
+    private static partial Regex JoinCall { get; }
 }

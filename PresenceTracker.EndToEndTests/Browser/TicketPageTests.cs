@@ -100,7 +100,7 @@ public sealed class TicketPageTests(Chromium chromium) : IClassFixture<Chromium>
         var urls = new ConcurrentQueue<string>();
         ann.Request += (_, request) => urls.Enqueue(request.Url);
         ann.WebSocket += (_, socket) => urls.Enqueue(socket.Url);
-        await Expect(ann.Locator("#problem")).ToContainTextAsync("API key");
+        await Expect(ann.Locator("#api-key")).ToBeFocusedAsync();
         Assert.False(host.Tracker.IsOnline("ann"));
 
         await EnterAsync(ann, ApiKey);

@@ -185,6 +185,7 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
         // The authentication scheme applies all of the Host's rules for tokens.
         hub.RenewTokensInPlace = true;
         hub.DrainTimeout = TimeSpan.FromSeconds(20);
+        hub.RevealsNodes = true;
         hub.AllowAnonymousReads(PublicTopics);
 
         // Without user tokens there are no users, so the only question is whether a caller needs the API key.

@@ -245,6 +245,11 @@ public sealed class PresenceHubOptions
     /// <summary>Not the application's clock, which must not hang the shutdown if it is a fake. Only tests change it.</summary>
     internal TimeProvider? DrainClock { get; set; }
 
+    /// <summary>
+    /// Whether a hub's URL can ask for <c>phx_node</c>. Only the standalone server sets it, whose HTTP API has that too.
+    /// </summary>
+    internal bool RevealsNodes { get; set; }
+
     internal bool HasDefaultUpdateInterval => _updateInterval is null;
 
     internal bool HasDefaultDiffWindow => _diffWindowPerConnection is null;

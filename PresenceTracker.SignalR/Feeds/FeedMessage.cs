@@ -116,13 +116,14 @@ internal sealed class FeedMessage : SharedPayload
 
 internal enum FeedFormat
 {
-    Hub,
-    HubWithSince,
     SocketV1,
     SocketV2,
 
-    /// <summary>Add the stream's <see cref="MetaExtras"/>: each combination is a format.</summary>
-    EventStream,
+    /// <summary>Add the client's <see cref="MetaExtras"/>: each combination is a format.</summary>
+    Hub,
+
+    /// <inheritdoc cref="Hub"/>
+    EventStream = Hub + (int)(MetaExtras.Node | MetaExtras.Since) + 1,
 
     /// <summary>The number of formats.</summary>
     Count = EventStream + (int)(MetaExtras.Node | MetaExtras.Since) + 1,

@@ -52,11 +52,12 @@ public static class PresenceApiEndpoints
     }
 
     /// <summary>Maps the routes that find and end presences and that manage bans. The admin page has them too.</summary>
+    /// <param name="listPresences">The handler that finds presences.</param>
     /// <param name="namePrefix">A prefix for the endpoint names, which must be unique within an application.</param>
-    internal static RouteGroupBuilder MapOperatorRoutes(RouteGroupBuilder parent, string namePrefix)
+    internal static RouteGroupBuilder MapOperatorRoutes(RouteGroupBuilder parent, Delegate listPresences, string namePrefix)
     {
         var api = parent.MapGroup("").AddEndpointFilter(ApiFilters.RequireReady);
-        api.MapGet("presences", OperatorEndpoints.ListAsync)
+        api.MapGet("presences", listPresences)
             .WithName(namePrefix + "FindPresences")
             .WithSummary("Finds presences by any combination of key, owner and topic. Each result includes its owner and node.");
         api.MapDelete("presences", OperatorEndpoints.EndAsync)
@@ -155,7 +156,7 @@ public static class PresenceApiEndpoints
             )
             .Accepts<PresenceLine>("application/x-ndjson", RequestBody.AnyContentType)
             .ProducesProblem(StatusCodes.Status413PayloadTooLarge);
-        MapOperatorRoutes(api, namePrefix: "");
+        MapOperatorRoutes(api, OperatorEndpoints.ListAsync, namePrefix: "");
 
         var backendOnly = BackendOnlyRoutes.AddTo(api).AddEndpointFilter(ApiFilters.RequireReady);
         backendOnly

@@ -30,7 +30,8 @@ public static class PresencePageEndpoints
         endpoints.Require<Tracker>("AddPresenceTracker()");
         var page = endpoints.MapGroup(pattern).ExcludeFromDescription();
         page.MapGet("/", (HttpContext context) => Send(context, "page.html", "text/html; charset=utf-8"));
-        page.MapGet("/page.js", (HttpContext context) => Send(context, "page.js", "text/javascript; charset=utf-8"));
+        foreach (var script in (string[])["page.js", "dom.js", "http.js", "key-prompt.js"])
+            page.MapGet($"/{script}", (HttpContext context) => Send(context, script, "text/javascript; charset=utf-8"));
         page.MapGet("/page.css", (HttpContext context) => Send(context, "page.css", "text/css; charset=utf-8"));
 
         var access = ActivatorUtilities.CreateInstance<PageAccess>(endpoints.ServiceProvider);
@@ -42,7 +43,7 @@ public static class PresencePageEndpoints
         UnknownInputFilter.AddTo(CookieOrigins.Guard(data));
         data.MapGet("topics", TopicListEndpoint.GetAsync).AddEndpointFilter(ApiFilters.RequireReady).WithName($"{pattern} ListTopics");
         data.MapGet("nodes", NodeEndpoints.GetAsync).WithName($"{pattern} ListNodes");
-        var operators = PresenceApiEndpoints.MapOperatorRoutes(data, namePrefix: $"{pattern} ");
+        var operators = PresenceApiEndpoints.MapOperatorRoutes(data, PresenceListEndpoint.Get, namePrefix: $"{pattern} ");
         operators.MapGet("connections", ConnectionEndpoints.InspectAsync).WithName($"{pattern} InspectPresenceUser");
         return page;
     }

@@ -1,120 +1,138 @@
 // The admin page. User input is only ever inserted as text, and URLs are relative so that they work under any path prefix.
 
+import { element, identified, setText, show, showRows } from './dom.js';
+import { request } from './http.js';
+import { KeyPrompt } from './key-prompt.js';
+
 const POLL_MS = 2_000;
+
+// Also in PresenceListEndpoint.
 const PAGE_SIZE = 100;
 
 // The most rooms that the node returns in one response.
 const ROOMS_MAX = 1_000;
-const KEY = 'presence-api-key';
 const ACTIONS = { rejected: 'A request was rejected', ended: 'A subscription was ended', closed: 'The connection was closed' };
 
 const at = id => document.getElementById(id);
 const number = value => value.toLocaleString('en');
+const time = value => new Date(value).toLocaleString();
+const item = (text, index) => identified(index, element('li', '', text));
+const count = value => ({ text: number(value), type: 'number' });
+const data = (path, parameters, method) => request(`data/${path}?${new URLSearchParams(parameters)}`, method);
+
+// Uses aria-disabled, because a disabled button loses the keyboard focus.
+const enable = (control, isOn) => control.setAttribute('aria-disabled', !isOn);
+const isEnabled = control => control.getAttribute('aria-disabled') !== 'true';
+
+const keyPrompt = new KeyPrompt('API key', refresh);
 
 // The selection is in the URL, so that operators can share a link to a user or a room.
-let shown = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+let shown;
 let rooms = PAGE_SIZE;
+let refreshes = 0;
+let refreshedAt;
+let timer;
 
-// Whether the error that is shown came from a background refresh.
-let isRefreshError = false;
-
-async function request(path, parameters = {}, method = 'GET') {
-    const key = sessionStorage.getItem(KEY);
-    const headers = key ? { Authorization: `Bearer ${key}` } : {};
-    const response = await fetch(`data/${path}?${new URLSearchParams(parameters)}`, { method, headers });
-    at('key-form').hidden = response.status !== 401;
-    if (!response.ok) {
-        const problem = await response.json().catch(() => ({}));
-        throw new Error(problem.detail ?? `The request failed with status ${response.status}.`);
-    }
-
-    return response.status === 204 ? null : response.json();
-}
-
-function row(...cells) {
-    const made = document.createElement('tr');
+function row(id, ...cells) {
+    const made = identified(id, document.createElement('tr'));
     for (const cell of cells) {
         const { text, small, type, content } = typeof cell === 'object' ? cell : { text: cell };
-        const td = made.insertCell();
-        td.className = type ?? '';
-        td.append(content ?? text ?? '');
-        if (small !== undefined) {
-            const more = document.createElement('small');
-            more.textContent = small;
-            td.append(more);
-        }
+        made.append(element('td', type ?? '', content ?? text ?? '', ...(small === undefined ? [] : [element('small', '', small)])));
     }
 
     return made;
 }
 
-// On a phone, the style sheet shows each row as a card, with these labels instead of the table's header.
 function fill(id, rows) {
+    // On a phone, the style sheet shows each row as a card, with these labels instead of the table's header.
     const headers = at(id).closest('table').tHead.rows[0].cells;
     for (const cell of rows.flatMap(made => [...made.cells])) {
         cell.dataset.label = headers[cell.cellIndex].textContent;
     }
 
-    at(id).replaceChildren(...rows);
+    // A row that is gone stays while it is in use. Otherwise the focus would be lost, and a second click would hit the next row.
+    for (const used of at(id).querySelectorAll('tr:focus-within, tr:has(button:hover)')) {
+        if (!rows.some(made => made.dataset.id === used.dataset.id)) {
+            used.className = 'gone';
+            used.querySelectorAll('button').forEach(action => enable(action, false));
+            rows.splice(used.sectionRowIndex, 0, used);
+        }
+    }
+
+    showRows(at(id), rows);
 }
 
-function button(text, type, act) {
-    const made = document.createElement('button');
-    made.type = 'button';
-    made.textContent = text;
-    made.className = type;
-    made.addEventListener('click', () => attempt(act));
+const link = (text, selection) => ({ content: Object.assign(element('a', '', text), { href: `#${new URLSearchParams(selection)}` }) });
+
+function button(text, act) {
+    const made = Object.assign(element('button', 'end', text), { type: 'button' });
+    made.addEventListener('click', () => isEnabled(made) && act(made));
     return { content: made };
 }
-
-const count = value => ({ text: number(value), type: 'number' });
 
 function ago(since) {
     const minutes = Math.max(0, Math.round((Date.now() - new Date(since)) / 60_000));
     return minutes < 1 ? 'less than a minute' : minutes < 120 ? `${minutes} min` : minutes < 2_880 ? `${Math.round(minutes / 60)} h` : `${Math.round(minutes / 1_440)} days`;
 }
 
-async function showNodes() {
-    const { self, nodes } = await request('nodes');
-    fill('nodes', nodes.map(node => row(
+function showNodes({ self, nodes }) {
+    fill('nodes', nodes.map(node => row(node.address,
         { text: node.address, small: node.address === self ? 'this node' : undefined },
         { text: node.state, type: node.overloaded ? 'suspect' : node.state, small: node.overloaded ? 'overloaded' : undefined },
         count(node.presences),
         { text: node.state === 'down' ? '–' : node.lag === 0 ? 'none' : `${number(node.lag)} changes`, type: 'number' },
         { text: node.memory ? `${number(Math.round(node.memory / 1_048_576))} MB` : 'unknown', type: 'number' })));
-    const up = nodes.filter(node => node.state === 'up').length;
-    at('summary').textContent = `${up} of ${nodes.length} nodes up, ${number(nodes.reduce((sum, node) => sum + node.presences, 0))} presences`;
 }
 
-async function showRooms() {
-    const prefix = at('prefix').value;
-    const { topics } = await request('topics', { prefix, limit: Math.min(ROOMS_MAX, rooms + 1) });
-    fill('rooms', topics.slice(0, rooms).map(({ topic, keys, metas, invisible }) => row(
-        button(topic, 'link', () => show({ topic })), count(keys), { ...count(metas), small: invisible && `and ${number(invisible)} invisible` })));
-    at('rooms-note').textContent = topics.length === 0 ? (prefix ? 'No rooms match.' : 'No rooms have users.')
-        : topics.length === ROOMS_MAX ? 'Showing the first 1,000 rooms. Enter a prefix to find others.' : '';
+function summaryOf({ nodes }) {
+    const up = nodes.filter(node => node.state === 'up').length;
+    return `${up} of ${nodes.length} nodes up, ${presencesOf(nodes.reduce((sum, node) => sum + node.presences, 0))}`;
+}
+
+const presencesOf = all => `${number(all)} ${all === 1 ? 'presence' : 'presences'}`;
+
+async function showRooms(load) {
+    const prefix = at('prefix').value.trim();
+    const { topics } = await load('topics', { prefix, limit: Math.min(ROOMS_MAX, rooms + 1) });
+    fill('rooms', topics.slice(0, rooms).map(({ topic, keys, metas, invisible }) => row(topic,
+        { ...link(topic, { topic }), type: topic === shown.topic ? 'selected' : '' },
+        count(keys),
+        { ...count(metas), small: invisible && `and ${number(invisible)} invisible` })));
+    setText(at('rooms-note'), topics.length === 0 ? (prefix ? 'No rooms match.' : 'No rooms have users.')
+        : topics.length === ROOMS_MAX ? 'Showing the first 1,000 rooms. Enter a prefix to find others.' : '');
     at('more').hidden = topics.length <= rooms;
 }
 
-async function showPresences() {
-    if (shown.key === undefined && shown.topic === undefined) {
+async function showPresences(load) {
+    const { topic, key, search } = shown;
+    const where = [search && `matching ${search}`, key && `of ${key}`, topic && `in ${topic}`].filter(Boolean).join(' ');
+    const { count: all, presences } = where ? await load('presences', shown) : { count: 0, presences: [] };
+    const offset = Number(shown.offset ?? 0);
+    if (offset > 0 && presences.length === 0) {
+        location.replace(`#${new URLSearchParams({ ...shown, offset: Math.max(0, Math.ceil(all / PAGE_SIZE) - 1) * PAGE_SIZE })}`);
         return;
     }
 
-    const { count: all, presences } = await request('presences', shown);
-    fill('presences', presences.slice(0, 200).map(presence => row(
-        { ...button(presence.key, 'link', () => show({ key: presence.key })), small: JSON.stringify(presence.meta) },
-        { ...button(presence.topic, 'link', () => show({ topic: presence.topic })), small: presence.invisible && 'invisible' },
-        { text: presence.since ? ago(presence.since) : 'unknown', small: presence.since ? new Date(presence.since).toLocaleString() : undefined },
+    fill('presences', presences.map(presence => row([presence.topic, presence.key, presence.owner, presence.node],
+        { ...link(presence.key, { key: presence.key }), small: JSON.stringify(presence.meta) },
+        { ...link(presence.topic, { topic: presence.topic }), small: presence.invisible && 'invisible' },
+        { text: presence.since ? ago(presence.since) : 'unknown', small: presence.since ? time(presence.since) : undefined },
         { text: presence.owner, small: presence.node },
-        button('End', 'end', () => end(presence)))));
-    const where = shown.key === undefined ? `in ${shown.topic}` : `of ${shown.key}`;
-    at('presences-note').textContent =
-        all === 0 ? `No presences ${where}.` : `${number(all)} ${all === 1 ? 'presence' : 'presences'} ${where}${all > 200 ? ', of which 200 are shown' : ''}.`;
-}
+        button('End', clicked => end(clicked, presence)))));
+    const range = all > presences.length ? `${number(offset + 1)} to ${number(offset + presences.length)} of ` : '';
+    setText(at('presences-note'), !where ? 'Select a room, or search for a user.'
+        : all === 0 ? `No presences ${where}.` : `${range}${presencesOf(all)} ${where}`);
+    at('previous').hidden = at('next').hidden = !range;
+    enable(at('previous'), offset > 0);
+    enable(at('next'), offset + presences.length < all);
 
-const item = text => Object.assign(document.createElement('li'), { textContent: text });
-const time = value => new Date(value).toLocaleString();
+    // A search can be part of a name instead of a key. Then there is nothing to inspect.
+    const report = key ?? search ? await load('connections', { key: key ?? search }) : null;
+    at('inspection').hidden = !report || (!key && all > 0 && report.count + report.bans.length + report.rejections.length === 0);
+    if (report) {
+        showConnections(report);
+    }
+}
 
 function describe({ kind, topic, key, state, receives, waitsForAuthorizer, omitted }) {
     const name = kind === 'Friends' ? 'friends list' : `${kind === 'View' ? 'view of ' : ''}${topic ?? 'several rooms'}`;
@@ -148,101 +166,158 @@ function findingsOf({ key, count: all, connections, bans, unanswered }) {
     ].filter(Boolean);
 }
 
-async function showConnections() {
-    const { key } = shown;
-    const report = key ? await request('connections', { key }) : null;
-
-    // A silent node delays the answer, and the operator may have selected another user by then.
-    if (report === null || key !== shown.key) {
-        return;
-    }
-
-    at('findings').replaceChildren(...findingsOf(report).map(item));
-    fill('connections', report.connections.map(connection => row(
+function showConnections(report) {
+    showRows(at('findings'), findingsOf(report).map(item));
+    fill('connections', report.connections.map(connection => row([connection.node, connection.id],
         { text: `${connection.endpoint} on ${connection.node}, ${connection.state}`, small: connection.id },
         { text: connection.userId ?? 'anonymous', small: connection.tokenExpiresAt ? `expires ${time(connection.tokenExpiresAt)}` : 'no expiry' },
         subscriptionsOf(connection),
         { text: `${number(connection.queuedBytes)} B`, type: 'number' })));
-    fill('rejections', report.rejections.map(rejection => row(
+    fill('rejections', report.rejections.map((rejection, index) => row(index,
         { text: time(rejection.at), small: rejection.node },
         { text: rejection.topic ?? '–', small: rejection.key === null ? undefined : `as ${rejection.key}` },
         { text: [rejection.code, rejection.reason].filter(Boolean).join(': '), small: ACTIONS[rejection.action] },
         count(rejection.count))));
-    at('rejections-note').textContent = report.rejections.length === 0 ? 'No rejection is recorded.' : '';
-    at('inspection').hidden = false;
+    setText(at('rejections-note'), report.rejections.length === 0 ? 'No rejection is recorded.' : '');
 }
 
-async function showBans() {
-    const { count: all, bans } = await request('bans');
-    fill('bans', bans.map(ban => row(
-        ban.key, ban.topic ?? 'all rooms', new Date(ban.until).toLocaleString(), ban.reason,
-        button('Unban', 'end', () => changeBan('DELETE', ban.topic, { key: ban.key })))));
-    at('bans-note').textContent = all === 0 ? 'No user is banned.' : all > bans.length ? `Showing 1,000 of ${number(all)} bans.` : '';
+async function showBans(load) {
+    const { count: all, bans } = await load('bans');
+    const user = all > bans.length && (shown.key ?? shown.search);
+    const listed = user ? (await load('bans', { key: user })).bans : bans;
+    fill('bans', listed.map(ban => row([ban.key, ban.topic],
+        ban.key, ban.topic ?? 'all rooms', time(ban.until), ban.reason,
+        button('Unban', clicked => change(clicked, at('ban-problem'), 'bans', banOf(ban.key, ban.topic), 'DELETE', 'Lifted')))));
+    setText(at('bans-note'), all === 0 ? 'No user is banned.'
+        : user ? `Showing only the bans of ${user}, of ${number(all)} in all.`
+        : all > bans.length ? `Showing ${number(bans.length)} of ${number(all)} bans. Search for a key to see its bans.` : '');
 }
 
-async function changeBan(method, topic, parameters) {
-    await request('bans', topic ? { ...parameters, topic } : parameters, method);
-    await showBans();
-}
+const banOf = (key, topic) => (topic ? { key, topic } : { key });
 
-async function show(what) {
-    shown = what;
-    history.replaceState(null, '', `#${new URLSearchParams(what)}`);
-    at('user').value = what.key ?? '';
-    at('inspection').hidden = true;
-    await Promise.all([showPresences(), showConnections()]);
-}
-
-async function end({ topic, key, owner }) {
-    const reason = prompt(`End the presence of ${key} in ${topic}? Enter a reason, which other users can see:`, '');
-    if (reason !== null) {
-        await request('presences', { topic, key, owner, reason, disconnect: owner.startsWith('connection:') }, 'DELETE');
-        await showPresences();
+async function end(clicked, { topic, key, owner }) {
+    const reason = prompt(`End the presence of ${key} in ${topic}? Enter a reason, which this user and others can see:`, '')?.trim();
+    if (reason !== undefined) {
+        const parameters = { topic, key, owner, reason, disconnect: owner.startsWith('connection:') };
+        await change(clicked, at('end-problem'), 'presences', parameters, 'DELETE', 'Ended');
     }
 }
 
-// A successful refresh must not hide the error of an operator's action.
-async function attempt(act, isRefresh = false) {
-    const problem = at('problem');
+/** Sends an operator's change. Its error stays beside the form until the next change. */
+async function change(clicked, problem, path, parameters, method, doneText) {
+    enable(clicked, false);
+    show(problem, null);
     try {
-        await act();
-        problem.hidden ||= !isRefresh || isRefreshError;
+        await data(path, parameters, method);
+        setText(clicked, doneText);
     } catch (error) {
-        problem.textContent = error.message;
-        problem.hidden = false;
-        isRefreshError = isRefresh;
+        show(problem, error.needsKey ? 'Nothing was changed, because the key was missing or wrong.' : error.message);
+        problem.scrollIntoView({ block: 'nearest' });
     }
+
+    enable(clicked, true);
+    refresh();
 }
 
+/** Loads everything now, and then every POLL_MS. It replaces a refresh that is under way. */
 async function refresh() {
-    if (document.visibilityState === 'visible') {
-        await attempt(async () => {
-            await showNodes();
-            await Promise.all([showRooms(), showPresences(), showConnections(), showBans()]);
-        }, true);
+    const own = ++refreshes;
+    clearTimeout(timer);
+    if (document.hidden) {
+        return;
     }
 
-    setTimeout(refresh, POLL_MS);
+    // The answer to a replaced refresh may be about another selection or key, so that refresh never continues.
+    const load = (path, parameters) => data(path, parameters).finally(() => own === refreshes || new Promise(() => {}));
+    try {
+        const cluster = await load('nodes');
+        keyPrompt.close();
+        document.querySelector('main').hidden = false;
+        showNodes(cluster);
+        await Promise.all([
+            showRooms(load).catch(showRejection('rooms')),
+            showPresences(load).catch(showRejection('presences')),
+            showBans(load).catch(showRejection('bans')),
+        ]);
+        refreshedAt = new Date();
+        showSummary(summaryOf(cluster), false);
+    } catch (error) {
+        showFailure(error);
+    }
+
+    timer = setTimeout(refresh, POLL_MS);
 }
 
-at('find').addEventListener('submit', event => {
-    event.preventDefault();
-    attempt(() => show({ key: at('user').value }));
+/** A rejected input concerns one section. Any other failure means that the page is out of date. */
+const showRejection = id => error => {
+    if (!error.isRejection || error.needsKey) {
+        throw error;
+    }
+
+    at(id).replaceChildren();
+    setText(at(`${id}-note`), error.message);
+};
+
+function showFailure(error) {
+    if (error.needsKey) {
+        document.querySelector('main').hidden = true;
+        keyPrompt.ask();
+        showSummary('', false);
+    } else {
+        const since = refreshedAt ? `Out of date since ${refreshedAt.toLocaleTimeString()}. ` : '';
+        showSummary(`${since}${error.message} Retrying…`, true);
+    }
+}
+
+function showSummary(text, isStale) {
+    setText(at('summary'), text);
+    document.body.classList.toggle('stale', isStale);
+}
+
+function showSelection() {
+    shown = Object.fromEntries([...new URLSearchParams(location.hash.slice(1))].filter(([, value]) => value !== ''));
+    at('user').value = shown.key ?? shown.search ?? '';
+    at('inspection').hidden = at('end-problem').hidden = true;
+    if (at('presences').contains(document.activeElement)) {
+        at('who-title').focus();
+    }
+
+    refresh();
+}
+
+function trimmed(id) {
+    at(id).value = at(id).value.trim();
+    return at(id).value;
+}
+
+function onSubmit(id, act) {
+    at(id).addEventListener('submit', event => {
+        event.preventDefault();
+        act(at(id).querySelector('button'));
+    });
+}
+
+onSubmit('find', () => (location.hash = new URLSearchParams({ search: trimmed('user') })));
+onSubmit('ban', clicked => {
+    const seconds = 60 * at('ban-minutes').value;
+    const ban = { ...banOf(trimmed('ban-key'), trimmed('ban-topic')), seconds, reason: trimmed('ban-reason') };
+    if (at('ban').reportValidity() && isEnabled(clicked)) {
+        change(clicked, at('ban-problem'), 'bans', ban, 'PUT', 'Ban');
+    }
 });
-at('ban').addEventListener('submit', event => {
-    event.preventDefault();
-    const parameters = { key: at('ban-key').value, seconds: 60 * at('ban-minutes').value, reason: at('ban-reason').value };
-    attempt(() => changeBan('PUT', at('ban-topic').value, parameters));
-});
-at('key-form').addEventListener('submit', event => {
-    event.preventDefault();
-    sessionStorage.setItem(KEY, at('api-key').value.trim());
-    attempt(showNodes);
-});
-at('prefix').addEventListener('input', () => attempt(showRooms));
+for (const [id, step] of [['previous', -PAGE_SIZE], ['next', PAGE_SIZE]]) {
+    at(id).addEventListener('click', () => {
+        if (isEnabled(at(id))) {
+            location.hash = new URLSearchParams({ ...shown, offset: Math.max(0, Number(shown.offset ?? 0) + step) });
+        }
+    });
+}
+
+at('prefix').addEventListener('input', refresh);
 at('more').addEventListener('click', () => {
     rooms += PAGE_SIZE;
-    attempt(showRooms);
+    refresh();
 });
-at('user').value = shown.key ?? '';
-refresh();
+document.addEventListener('visibilitychange', refresh);
+addEventListener('hashchange', showSelection);
+showSelection();

@@ -106,9 +106,8 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
     public Task<PresencePayload> ListAsync(string topic, CallOrigin origin = CallOrigin.Client) => ReadAsync(topic, origin, async view =>
         {
             var fields = await feeds.Enricher.FetchAsync(topic, view.Keys).ConfigureAwait(false);
-            var extras = Client.WantsJoinTimes ? MetaExtras.Since : MetaExtras.None;
             return await Client
-                .CreateResultAsync(topic, PhoenixJson.EstimateBytes(view), () => PresencePayload.State(view, fields, extras))
+                .CreateResultAsync(topic, PhoenixJson.EstimateBytes(view), () => PresencePayload.State(view, fields, Client.Extras))
                 .ConfigureAwait(false);
         });
 

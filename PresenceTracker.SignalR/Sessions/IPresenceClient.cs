@@ -1,12 +1,13 @@
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Phoenix;
 
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>The wire format of a connection that joins topics: a hub connection or a socket.</summary>
 internal interface IPresenceClient : ISessionClient, IFeedClient
 {
-    /// <summary>Whether the client has requested the join time (<c>phx_since</c>) of each presence.</summary>
-    bool WantsJoinTimes => false;
+    /// <summary>The optional fields that the client has requested for each presence.</summary>
+    MetaExtras Extras => MetaExtras.None;
 
     /// <summary>Whether this node has asked the client to open a connection to another node.</summary>
     bool IsAskedToMove => false;

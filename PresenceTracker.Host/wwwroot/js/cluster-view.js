@@ -1,6 +1,7 @@
 // One card for each node, as this node sees it.
 
-import { bytes, counted, element, nodeHue, nodeMark, number, rate } from './painting.js';
+import { element, identified, setText, showRows } from '../rooms/dom.js';
+import { bytes, counted, nodeHue, nodeMark, number, rate } from './painting.js';
 import { Sparkline } from './sparkline.js';
 import { Traffic } from './traffic.js';
 
@@ -18,24 +19,23 @@ export class ClusterView {
         this.#onStateChange = onStateChange;
     }
 
-    show({ self, nodes }) {
-        this.#self.textContent = self;
+    /** @param cluster Null if the caller may not read the nodes. */
+    show(cluster) {
+        const { self = '', nodes = [] } = cluster ?? {};
         nodes.map(node => node.address).sort().forEach(nodeHue);
         const isFirst = this.#cards.size === 0;
-        const gone = new Set(this.#cards.keys());
+        const cards = new Map();
         for (const node of inOrder(nodes.map(node => node.self ? withTotals(node, nodes) : node))) {
-            gone.delete(node.address);
-            this.#cardOf(node, isFirst).show(node);
-            this.#list.append(this.#cards.get(node.address).element);
+            cards.set(node.address, this.#cardOf(node, isFirst));
+            cards.get(node.address).show(node);
         }
 
-        for (const address of gone) {
-            this.#cards.get(address).element.remove();
-            this.#cards.delete(address);
-            this.#onStateChange(address, 'removed');
-        }
-
-        this.#summary.textContent = summaryOf(nodes);
+        const gone = [...this.#cards.keys()].filter(address => cluster && !cards.has(address));
+        gone.forEach(address => this.#onStateChange(address, 'removed'));
+        this.#cards = cards;
+        showRows(this.#list, [...cards.values()].map(card => card.element));
+        setText(this.#self, self);
+        setText(this.#summary, cluster ? summaryOf(nodes) : 'Requires the API key');
     }
 
     /** Marks the cards as possibly out of date. */
@@ -46,13 +46,11 @@ export class ClusterView {
     #cardOf(node, isFirst) {
         const known = this.#cards.get(node.address);
         if (!known) {
-            const card = new NodeCard(node.address);
-            this.#cards.set(node.address, card);
             if (!isFirst) {
                 this.#onStateChange(node.address, node.state);
             }
 
-            return card;
+            return new NodeCard(node.address);
         }
 
         if (known.state !== node.state || known.incarnation !== node.incarnation) {
@@ -86,22 +84,22 @@ class NodeCard {
                 pair('Received', this.#values.received),
                 pair('Incarnation', this.#values.incarnation)),
             this.#sparkline.element);
-        this.element.dataset.address = address;
+        identified(address, this.element).dataset.address = address;
     }
 
     show(node) {
         this.state = node.state;
         this.incarnation = node.incarnation;
         this.element.dataset.state = node.state;
-        this.#badge.textContent = STATE_LABELS[node.state] ?? node.state;
+        setText(this.#badge, STATE_LABELS[node.state] ?? node.state);
         this.#selfTag.hidden = !node.self;
         this.#traffic.sample(node, performance.now());
         const rates = this.#traffic.rates;
-        this.#values.presences.textContent = number(node.presences);
-        this.#values.lag.textContent = node.lag === 0 ? 'none' : counted(node.lag, 'change behind', 'changes behind');
-        this.#values.sent.textContent = rates ? perSecond(rates.sentMessages, rates.sentBytes) : '–';
-        this.#values.received.textContent = rates ? perSecond(rates.receivedMessages, rates.receivedBytes) : '–';
-        this.#values.incarnation.textContent = node.incarnation;
+        setText(this.#values.presences, number(node.presences));
+        setText(this.#values.lag, node.lag === 0 ? 'none' : counted(node.lag, 'change behind', 'changes behind'));
+        setText(this.#values.sent, rates ? perSecond(rates.sentMessages, rates.sentBytes) : '–');
+        setText(this.#values.received, rates ? perSecond(rates.receivedMessages, rates.receivedBytes) : '–');
+        setText(this.#values.incarnation, node.incarnation);
         this.#sparkline.draw(this.#traffic.history);
     }
 }

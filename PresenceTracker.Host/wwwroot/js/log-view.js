@@ -1,6 +1,7 @@
-// The activity since the page was opened, newest first. Keeps the last LINES_MAX lines.
+// The activity since the room was opened, newest first. Keeps the last LINES_MAX lines.
 
-import { counted, element, nodeMark, painter, rate } from './painting.js';
+import { element, setText } from '../rooms/dom.js';
+import { counted, nodeMark, painter, rate } from './painting.js';
 import { statusOf } from './status.js';
 
 const LINES_MAX = 100;
@@ -46,7 +47,14 @@ export class LogView {
         setInterval(() => this.#paintRate(), 1000);
     }
 
-    /** A change of the room, as the roster reports it. */
+    clear() {
+        [this.#pending, this.#unannounced, this.#recent] = [[], [], []];
+        this.#pendingCount = this.#unannouncedCount = 0;
+        this.#lines.replaceChildren();
+        this.#note.hidden = false;
+    }
+
+    /** The kind is joined, left, updated, arrived (a key gained a meta) or departed (it lost one). */
     change({ kind, key, meta }) {
         const status = statusOf(meta) ?? meta.status;
         const detail = kind === 'updated' && typeof status === 'string' ? `is ${status}` : WORDS[kind];
@@ -82,14 +90,14 @@ export class LogView {
             this.#lines.lastElementChild.remove();
         }
 
-        this.#note.hidden = true;
+        this.#note.hidden = this.#lines.childElementCount > 0;
     }
 
     #paintRate() {
         const since = performance.now() - RATE_WINDOW_MS;
         this.#recent = this.#recent.filter(at => at >= since);
         const perSecond = this.#recent.length / (RATE_WINDOW_MS / 1000);
-        this.#rate.textContent = perSecond >= 1 ? `${rate(perSecond)} changes per second` : '';
+        setText(this.#rate, perSecond >= 1 ? `${rate(perSecond)} changes per second` : '');
     }
 }
 

@@ -1,12 +1,6 @@
-// Helpers for all views: elements, render batching and number formats.
+// Helpers for all views: render batching, number formats and the colors of nodes.
 
-/** An element with a class and children; strings become text, never markup. */
-export function element(tag, className, ...children) {
-    const made = document.createElement(tag);
-    made.className = className;
-    made.append(...children);
-    return made;
-}
+import { element } from '../rooms/dom.js';
 
 /** Returns a function that schedules paint for the next frame, at most once per gapMs however often it is called. */
 export function painter(paint, gapMs) {
@@ -23,12 +17,6 @@ export function painter(paint, gapMs) {
             setTimeout(() => requestAnimationFrame(run), Math.max(0, last + gapMs - performance.now()));
         }
     };
-}
-
-/** Shows a text in an element, or hides the element if there is none. */
-export function show(where, text) {
-    where.hidden = !text;
-    where.textContent = text ?? '';
 }
 
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });

@@ -1,116 +1,92 @@
-// The user list: one row for each key, up to ROWS_MAX rows.
+// The user list: one row for each key, ROWS at a time.
 
-import { counted, element, nodeMark, number, painter } from './painting.js';
-import { nameOf } from './roster.js';
+import { element, identified, setText, showRows } from '../rooms/dom.js';
+import { counted, nodeMark, number, painter } from './painting.js';
 import { statusFieldsOf, statusOf } from './status.js';
 
-const ROWS_MAX = 200;
+const ROWS = 200;
 const METAS_MAX = 4;
 const EXTRA_CHARACTERS_MAX = 120;
 const PAINT_GAP_MS = 100;
 const PROTOCOL_FIELDS = ['phx_ref', 'phx_ref_prev', 'phx_node'];
 
 const isMotionReduced = matchMedia('(prefers-reduced-motion: reduce)');
+const collator = new Intl.Collator();
 
 export class PeopleView {
     #list = document.getElementById('people');
     #note = document.getElementById('people-note');
+    #more = document.getElementById('more');
     #count = document.getElementById('room-count');
     #find = document.getElementById('find');
     #findField = document.getElementById('find-field');
-    #rows = new Map();
     #fresh = new Set();
-    #roster = null;
-    #ownKey = null;
-
-    /** Schedules a render. Calls are batched. */
-    changed = painter(() => this.#paint(), PAINT_GAP_MS);
+    #room = null;
+    #sorted = [];
+    #rowsMax = ROWS;
+    #changed = painter(() => this.#paint(), PAINT_GAP_MS);
 
     constructor() {
-        this.#find.addEventListener('input', this.changed);
+        this.#find.addEventListener('input', this.#changed);
+        this.#more.addEventListener('click', () => {
+            this.#rowsMax += ROWS;
+            this.#changed();
+        });
     }
 
-    /** Replaces the whole list; null while it is loading. */
-    showRoster(roster) {
-        this.#roster = roster;
+    /** Schedules a render. Calls are batched. */
+    show(room) {
+        this.#room = room;
+        this.#changed();
+    }
+
+    clear() {
+        this.#find.value = '';
+        this.#rowsMax = ROWS;
         this.#fresh.clear();
-        this.changed();
-    }
-
-    showOwn(key) {
-        this.#ownKey = key;
-        this.changed();
+        this.#list.replaceChildren();
     }
 
     /** Highlights a row briefly. */
     touch(key) {
         this.#fresh.add(key);
-        this.changed();
     }
 
     #paint() {
-        const roster = this.#roster;
-        const wanted = this.#find.value.trim().toLowerCase();
-        const keys = roster ? this.#chosen(roster, wanted) : [];
-        const shown = keys.slice(0, ROWS_MAX);
-        this.#placeRows(shown, roster);
+        const { users, ownKey } = this.#room;
+        const all = this.#sort(users ?? Object.create(null));
+        const wanted = fold(this.#find.value.trim());
+        const found = wanted ? all.filter(({ key, name }) => fold(key).includes(wanted) || fold(name).includes(wanted)) : all;
+        const shown = [...found.filter(({ key }) => key === ownKey), ...found.filter(({ key }) => key !== ownKey)].slice(0, this.#rowsMax);
+        showRows(this.#list, shown.map(({ key, metas }) =>
+            identified(key, element('li', 'person', ...personContent(key, metas, key === ownKey)))));
+        shown.forEach(({ key }, row) => {
+            if (this.#fresh.has(key) && !isMotionReduced.matches) {
+                this.#list.children[row].animate([{ backgroundColor: 'var(--fresh)' }, { backgroundColor: 'transparent' }], 1500);
+            }
+        });
         this.#fresh.clear();
 
-        const people = roster?.size ?? 0;
-        this.#findField.hidden = people <= ROWS_MAX && !wanted;
-        this.#count.textContent = roster
-            ? `${counted(people, 'user', 'users')}, ${counted(roster.metaCount, 'device', 'devices')}`
-            : '';
-        this.#note.textContent = noteFor(roster, wanted, shown.length, keys.length);
+        const devices = all.reduce((sum, { metas }) => sum + metas.length, 0);
+        this.#findField.hidden = all.length <= ROWS && !wanted && document.activeElement !== this.#find;
+        this.#more.hidden = shown.length === found.length;
+        setText(this.#count, users ? `${counted(all.length, 'user', 'users')}, ${counted(devices, 'device', 'devices')}` : '');
+        setText(this.#note, noteFor(this.#room, wanted, shown.length, found.length));
     }
 
-    /** The user's own key first, then the others in order. */
-    #chosen(roster, wanted) {
-        const keys = wanted ? roster.keys.filter(key => matches(key, roster.metasOf(key), wanted)) : roster.keys;
-        const own = this.#ownKey;
-        return own !== null && keys.includes(own) ? [own, ...keys.filter(key => key !== own)] : keys;
-    }
-
-    #placeRows(keys, roster) {
-        const unused = new Map(this.#rows);
-        let next = this.#list.firstElementChild;
-        for (const key of keys) {
-            const row = this.#rowFor(key, roster.metasOf(key));
-            unused.delete(key);
-            if (row === next) {
-                next = next.nextElementSibling;
-            } else {
-                this.#list.insertBefore(row, next);
-            }
-        }
-
-        for (const [key, row] of unused) {
-            row.element.remove();
-            this.#rows.delete(key);
-        }
-    }
-
-    #rowFor(key, metas) {
-        const row = this.#rows.get(key) ?? { element: element('li', 'person'), painted: '' };
-        this.#rows.set(key, row);
-        const isOwn = key === this.#ownKey;
-        const painted = JSON.stringify([isOwn, metas]);
-        if (row.painted !== painted) {
-            row.painted = painted;
-            row.element.replaceChildren(...personContent(key, metas, isOwn));
-        }
-
-        if (this.#fresh.has(key) && !isMotionReduced.matches) {
-            row.element.animate([{ backgroundColor: 'var(--fresh)' }, { backgroundColor: 'transparent' }], 1500);
-        }
-
-        return row.element;
+    /** By name, in the browser's language. Starts from the previous order, because a nearly sorted array needs few comparisons. */
+    #sort(users) {
+        const keys = new Set([...this.#sorted.map(({ key }) => key).filter(key => key in users), ...Object.keys(users)]);
+        this.#sorted = [...keys]
+            .map(key => ({ key, metas: users[key].metas, name: nameOf(key, users[key].metas) }))
+            .sort((a, b) => collator.compare(a.name, b.name) || (a.key < b.key ? -1 : 1));
+        return this.#sorted;
     }
 }
 
-function noteFor(roster, wanted, shown, found) {
-    if (!roster) {
-        return 'Loading…';
+function noteFor({ users, rejection }, wanted, shown, found) {
+    if (!users) {
+        return rejection?.needsKey ? 'Enter the key to see this room.' : rejection ? '' : 'Loading…';
     }
 
     if (found === 0) {
@@ -120,7 +96,13 @@ function noteFor(roster, wanted, shown, found) {
     return shown < found ? `Showing the first ${number(shown)} of ${number(found)} users.` : '';
 }
 
-const matches = (key, metas, wanted) => key.toLowerCase().includes(wanted) || nameOf(key, metas).toLowerCase().includes(wanted);
+const isText = value => typeof value === 'string' && value !== '';
+
+/** The name in a user's first meta, or else the key. */
+const nameOf = (key, metas) => isText(metas[0].name) ? metas[0].name : key;
+
+/** Without case and accents. */
+const fold = text => text.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase();
 
 function personContent(key, metas, isOwn) {
     const name = nameOf(key, metas);
@@ -151,13 +133,14 @@ function metaContent(meta) {
         line.append(element('span', 'state', element('i', `dot ${status}`), status));
     }
 
-    if (typeof meta.device === 'string' && meta.device !== '') {
+    if (isText(meta.device)) {
         line.append(element('span', 'device', meta.device));
     }
 
     const extra = extraOf(meta);
     if (extra) {
-        line.append(element('code', 'extra', extra));
+        const text = extra.length > EXTRA_CHARACTERS_MAX ? `${extra.slice(0, EXTRA_CHARACTERS_MAX)}…` : extra;
+        line.append(Object.assign(element('code', 'extra', text), { title: extra }));
     }
 
     if (meta.phx_node) {
@@ -167,12 +150,11 @@ function metaContent(meta) {
     return line;
 }
 
-/** The fields of a meta that this page did not set, such as those of a backend. */
+/** The fields of a meta that the row does not show otherwise, such as those of a backend. */
 function extraOf(meta) {
-    const known = ['name', 'device', ...PROTOCOL_FIELDS, ...statusFieldsOf(meta)];
+    const known = [...['name', 'device'].filter(field => isText(meta[field])), ...PROTOCOL_FIELDS, ...statusFieldsOf(meta)];
     const rest = Object.entries(meta).filter(([member]) => !known.includes(member));
-    const text = rest.map(([member, value]) => `${member}: ${typeof value === 'string' ? value : JSON.stringify(value)}`).join(', ');
-    return text.length > EXTRA_CHARACTERS_MAX ? `${text.slice(0, EXTRA_CHARACTERS_MAX)}…` : text;
+    return rest.map(([member, value]) => `${member}: ${typeof value === 'string' ? value : JSON.stringify(value)}`).join(', ');
 }
 
 function hueOf(key) {

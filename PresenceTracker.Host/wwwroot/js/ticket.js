@@ -1,11 +1,12 @@
 // The shared ticket: the four custom elements in one room, beside their HTML.
 
 import { configure } from '../lib/presence-tracker-client/elements.js';
-import { apiKey, hubToken, negotiate, userOfToken } from './api.js';
-import { show } from './painting.js';
+import { show } from '../rooms/dom.js';
+import { apiKey } from '../rooms/http.js';
+import { KeyPrompt } from '../rooms/key-prompt.js';
+import { closeReasonOf, hubToken, negotiate, tokenProblemOf, userOfToken } from './api.js';
+import { hideNotice, showNotice } from './notice.js';
 
-const UNAUTHORIZED = 401;
-const SERVER_ERROR = 500;
 const DEFAULT_URL = 'http://127.0.0.1:5000';
 const IS_LOCAL = /^http:\/\/(localhost|127\.0\.0\.1)(:|$)/.test(location.origin);
 
@@ -24,6 +25,7 @@ const parameters = new URLSearchParams(location.search);
 const room = parameters.get('room') || 'lobby';
 const name = parameters.get('name') || 'ann';
 const hasUserToken = userOfToken(apiKey.value) !== undefined;
+const keyPrompt = new KeyPrompt('API key or user token', () => location.reload());
 
 /** Returns a template, in which the elements are inert. Without a user, they join as the user of the token, or of a script. */
 function createTicket(user) {
@@ -48,7 +50,7 @@ function showSource(needsToken) {
     const html = createTicket().innerHTML.replace(/ (join|anchored)=""/g, ' $1');
     byId('source').textContent = `${script}\n${html}${needsToken ? '' : CHOOSE_USER}`;
     byId('try-it').hidden = needsToken || !IS_LOCAL;
-    byId('token-note').hidden = byId('api-key-field').hidden = !needsToken;
+    byId('token-note').hidden = !needsToken;
 }
 
 /** The command that starts a server at this page's address, for pages that are opened from a file. */
@@ -74,13 +76,19 @@ async function showProblem() {
         return;
     }
 
-    // Only an ordinary request returns the node's reason for rejecting a connection.
     shownFailure = failure;
+    if (failure?.code === 'Disconnected') {
+        showNotice('An operator has disconnected you.', failure);
+    } else if (failure?.code === 'Banned') {
+        hideNotice();
+    }
+
+    // Only an ordinary request returns the node's reason for rejecting a connection.
     outage = failure && (outage ?? new Promise(resolve => setTimeout(resolve, OUTAGE_MS)));
     const error = failure && await negotiate().then(() => failure, cause => cause);
 
     // A short reconnect is not worth a banner, which would move the page.
-    if (firstFailed()?.state === 'disconnected' && !(error?.status < SERVER_ERROR)) {
+    if (firstFailed()?.state === 'disconnected' && !error?.isRejection) {
         await outage;
     }
 
@@ -88,9 +96,13 @@ async function showProblem() {
         return;
     }
 
-    show(byId('problem'), error?.message);
-    if (error?.status === UNAUTHORIZED || error?.code === 'Unauthenticated') {
+    const needsKey = error?.needsKey || error?.code === 'Unauthenticated';
+    show(byId('problem'), needsKey ? null : closeReasonOf(error) ?? error?.message);
+    if (needsKey) {
         showSource(true);
+        keyPrompt.ask(tokenProblemOf(error));
+    } else if (!error) {
+        keyPrompt.close();
     }
 }
 
@@ -103,7 +115,6 @@ async function copySource() {
 
 byId('join').addEventListener('submit', event => {
     event.preventDefault();
-    apiKey.value = byId('api-key').value.trim();
     location.search = new URLSearchParams({ room: byId('room').value.trim(), name: byId('name').value.trim() });
 });
 byId('copy').addEventListener('click', copySource);
@@ -116,7 +127,7 @@ byId('back').search = new URLSearchParams({ room });
 byId('invitation').hidden = byId('name-field').hidden = hasUserToken;
 byId('room').value = room;
 byId('name').value = name;
-byId('api-key').value = apiKey.value;
+keyPrompt.close();
 showSource(apiKey.value !== '');
 showCommand();
 

@@ -49,10 +49,6 @@ internal static class OperatorEndpoints
 
     public static async Task<Ok<PresenceRows>> ListAsync(string? topic, string? key, string? owner, string? invisible, ApiRequest request)
     {
-        // An operator sees every presence, whatever the authorizer would allow.
-        if (request.IsAdminPage)
-            return Rows(Find(topic, key, owner, request.Tracker));
-
         var withInvisible = QueryParameters.IsSet(invisible, "invisible");
         if (withInvisible && !request.HasApiKey)
             throw new PresenceRefusedException("Listing invisible presences requires the API key.");
@@ -125,7 +121,7 @@ internal static class OperatorEndpoints
     }
 
     /// <summary>Finds visible and invisible presences.</summary>
-    private static IReadOnlyCollection<Presence> Find(string? topic, string? key, string? owner, Tracker tracker)
+    public static IReadOnlyCollection<Presence> Find(string? topic, string? key, string? owner, Tracker tracker)
     {
         CheckFilter(topic, key, owner, allowTopicOnly: true);
 

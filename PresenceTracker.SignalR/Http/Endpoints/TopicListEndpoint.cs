@@ -13,7 +13,7 @@ internal static class TopicListEndpoint
 {
     private const int TopicsMax = 1_000;
 
-    private static readonly string[] ReservedTopics = [Tracker.HandlersTopic, Tracker.BansTopic];
+    public static readonly string[] ReservedTopics = [Tracker.HandlersTopic, Tracker.BansTopic];
 
     /// <param name="after">The last topic of the previous page.</param>
     public static async Task<Ok<TopicPage>> GetAsync(string? prefix, string? after, string? limit, ApiRequest request)

@@ -30,7 +30,9 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         Identity = new HubIdentity(this, credentials, sessions.Options);
         var http = context.GetHttpContext();
         _upgrade = http?.Features.Get<IHttpUpgradeFeature>() as DirectUpgrade;
-        WantsJoinTimes = bool.TryParse(http?.Request.Query["since"], out var wants) && wants;
+        Extras =
+            (IsSet("since") ? MetaExtras.Since : MetaExtras.None)
+            | (IsSet("nodes") && sessions.Options.RevealsNodes ? MetaExtras.Node : MetaExtras.None);
         Presences = new ConnectionPresences(sessions, feeds, policy, this);
         _activity?.Pacer = Session.Pacer;
         if (http?.Features.Get<LimitedWebSocket>() is { } socket)
@@ -39,8 +41,10 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         // Live is this connection's entry in the list that a stopping node uses to close connections, or to ask their clients to move.
         _activity?.Live?.Session = () => Session;
         _activity?.Live?.Hub = context;
-        if (bool.TryParse(http?.Request.Query["presence_move"], out var canMove) && canMove)
+        if (IsSet("presence_move"))
             _activity?.Live?.AskToMove = AskToMove;
+
+        bool IsSet(string parameter) => bool.TryParse(http?.Request.Query[parameter], out var isSet) && isSet;
     }
 
     public ConnectionPresences Presences { get; }
@@ -57,7 +61,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 
     public bool OutlivesSignIn => !HubType.IsAssignableTo(typeof(PresenceHub));
 
-    public bool WantsJoinTimes { get; }
+    public MetaExtras Extras { get; }
 
     public TimeSpan Silence => _activity?.Silence ?? TimeSpan.Zero;
 
@@ -95,7 +99,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         if (_isClosing)
             return;
 
-        var format = WantsJoinTimes && message.HasPresences ? FeedFormat.HubWithSince : FeedFormat.Hub;
+        var format = message.HasPresences ? FeedFormat.Hub + (int)Extras : FeedFormat.Hub;
         await Session
             .Outbox.WatchForStallAsync(Connection.WriteAsync(message.Encoded(format, Serialize)), message.Payload.Utf8.Length)
             .ConfigureAwait(false);
@@ -248,7 +252,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 
     private static SerializedHubMessage Serialize(FeedMessage message, FeedFormat format)
     {
-        var payload = message.PayloadWith(format == FeedFormat.HubWithSince ? MetaExtras.Since : MetaExtras.None);
+        var payload = message.PayloadWith((MetaExtras)(format - FeedFormat.Hub));
         return new(new InvocationMessage(message.Name, (message.ViewId ?? message.Topic) is { } subject ? [subject, payload] : [payload]));
     }
 

@@ -38,7 +38,15 @@ internal static class AccessTable
 
     /// <summary>Routes that serve no presence data.</summary>
     public static string[] RoutesWithoutAccess { get; } =
-    ["* /hubs/presence/negotiate", "GET /presence/", "GET /presence/page.js", "GET /presence/page.css"];
+    [
+        "* /hubs/presence/negotiate",
+        "GET /presence/",
+        "GET /presence/page.js",
+        "GET /presence/page.css",
+        "GET /presence/dom.js",
+        "GET /presence/http.js",
+        "GET /presence/key-prompt.js",
+    ];
 
     /// <summary>Routes that ordinary users cannot call.</summary>
     public static string[] OperatorRoutes { get; } =

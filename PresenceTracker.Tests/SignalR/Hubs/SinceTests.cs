@@ -29,6 +29,17 @@ public sealed class SinceTests : HubTest
     }
 
     [Fact]
+    public async Task An_application_hub_does_not_reveal_the_addresses_of_nodes()
+    {
+        await using var ann = await SignalRClient.ConnectAsync(new Uri(App.Hub, $"{SinceQuery}&nodes=true"));
+
+        var state = await ann.JoinAndReadStateAsync(Room, "ann");
+
+        Assert.NotNull(SinceOfAnn(state.Data));
+        Assert.DoesNotContain("phx_node", state.Data.GetRawText(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_dotnet_client_exposes_the_join_time_as_a_DateTimeOffset()
     {
         await using var client = new PresenceHubClient(InMemoryServers.ConnectionBuilder().WithUrl(new Uri(App.Hub, SinceQuery)).Build());
