@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text.Json;
 
 namespace PresenceTracker.SignalR.Phoenix;
@@ -6,10 +5,8 @@ namespace PresenceTracker.SignalR.Phoenix;
 /// <summary>Writes JSON with a reused per-thread buffer. A new buffer would allocate ten times the size of a short payload.</summary>
 internal static class JsonText
 {
-    private const int CachedBytesMax = 16 * 1024;
-
     [ThreadStatic]
-    private static (ArrayBufferWriter<byte> Buffer, Utf8JsonWriter Writer)? _cached;
+    private static (SegmentBuffer Buffer, Utf8JsonWriter Writer)? _cached;
 
     public static byte[] Of(Action<Utf8JsonWriter> write)
     {
@@ -19,20 +16,15 @@ internal static class JsonText
         _cached = null;
         write(writer);
         writer.Flush();
-        var text = buffer.WrittenSpan.ToArray();
-        if (buffer.Capacity <= CachedBytesMax)
-        {
-            buffer.ResetWrittenCount();
-            writer.Reset();
-            _cached = (buffer, writer);
-        }
-
+        var text = buffer.Take();
+        writer.Reset();
+        _cached = (buffer, writer);
         return text;
     }
 
-    private static (ArrayBufferWriter<byte> Buffer, Utf8JsonWriter Writer) New()
+    private static (SegmentBuffer Buffer, Utf8JsonWriter Writer) New()
     {
-        var buffer = new ArrayBufferWriter<byte>();
+        var buffer = new SegmentBuffer();
         return (buffer, new Utf8JsonWriter(buffer, PhoenixJson.WriterOptions));
     }
 }
