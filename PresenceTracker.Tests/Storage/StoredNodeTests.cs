@@ -166,6 +166,7 @@ public sealed class StoredNodeTests : IAsyncLifetime
         await a.TrackAsync(Room, "ann", Tab);
         await a.UntrackAsync(Room, "ann", Tab);
         await Expect.UntilAsync(() => b.LastSeen("ann") is not null && a.IsStoreFailing && b.IsStoreFailing, "the tables to be exchanged");
+        await Expect.UntilAsync(() => !b.IsWaitingForPeers, "the node to have found its seed");
         Assert.All([a, b], node => Assert.Contains("cannot load the bans", node.WhyNotReady, StringComparison.Ordinal));
 
         first.IsDown = false;
