@@ -177,6 +177,8 @@ internal sealed class LeaseHandover
 
     private bool IsUnconfirmed(PresenceId id) => !_offers.IsAccepted(id) && _core.Set.Listing.NewestOf(id)?.Replica == _core.Self;
 
+    private bool LacksSuccessor(PresenceId id) => !Postponed.Contains(id) && _core.Set.Listing.NewestOf(id)?.Replica == _core.Self;
+
     /// <summary>Applies the postponed writes that are due, and releases the leases whose waits are over.</summary>
     private void Release(List<ReplicationWait> over, IPartContext context)
     {
@@ -189,10 +191,18 @@ internal sealed class LeaseHandover
             if (wait.Leases.FindAll(_writes.IsRelaying) is { Count: > 0 } relaying)
                 _waits.Add(wait with { Leases = relaying });
             wait.Leases.RemoveAll(_writes.IsRelaying);
-            wait.Leases.ForEach(_offers.Settle);
 
             // A departed receiver's leases are just hidden.
             var isListed = _peers.Receivers.Contains(wait.Replica.Node) && _core.Set.PositionOf(wait.Replica)?.Context >= wait.Context;
+
+            // The receiver's copy has ended, or has yielded to a third node's. That one must arrive first, or readers would see a gap.
+            if (isListed && wait.PeerVersions is null && wait.Leases.FindAll(LacksSuccessor) is { Count: > 0 } unclear)
+            {
+                _waits.Add(wait with { Leases = unclear, PeerVersions = new() });
+                wait.Leases.RemoveAll(LacksSuccessor);
+            }
+
+            wait.Leases.ForEach(_offers.Settle);
             releases.AddRange(wait.Leases.Select(id => new WriteOperation.Release(id, isListed)));
         }
 

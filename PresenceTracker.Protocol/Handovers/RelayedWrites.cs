@@ -71,7 +71,11 @@ internal sealed class RelayedWrites(
     public void OnRelayed(RelayedStep relayed, IPartContext context)
     {
         var (_, step, write) = relayed;
-        write.Steps.Remove(step);
+
+        // The shard gets the message again if it crashes while handling it.
+        if (!write.Steps.Remove(step))
+            return;
+
         foreach (var ((index, _, call), answer) in step.Calls.Zip(step.Answers))
         {
             write.Merge(index, call, answer);

@@ -22,12 +22,15 @@ internal sealed class ReplicationWaits(HandoverPeers peers)
     {
         if (_waits.Exists(wait => wait.Replica == progress.Replica))
             _contexts[(from, progress.Replica)] = progress.Context;
+        foreach (var wait in _waits.Where(wait => progress.Replica.Node == from && wait.LacksVersionOf(progress.Replica)))
+            wait.PeerVersions![progress.Replica] = progress.Context;
     }
 
     /// <summary>Removes and returns the waits that are over, and asks the peers about the others.</summary>
     public List<ReplicationWait> Poll(PresenceSet set, MonotonicTime now, IPartContext context)
     {
         var up = peers.Up.ToList();
+        var replicas = up.ConvertAll(peer => peer.ReplicaOf(set.Self.Shard));
         var over = _waits.FindAll(IsOver);
         _waits.RemoveAll(over.Contains);
         foreach (var latest in Enumerable.Reverse(_waits).DistinctBy(wait => wait.Replica))
@@ -36,12 +39,24 @@ internal sealed class ReplicationWaits(HandoverPeers peers)
                 HandoverPeers.Send(peer.Node, new HandoverMessage.ProgressRequest(latest.Replica), context);
         }
 
+        foreach (var replica in replicas.Where(replica => _waits.Exists(wait => wait.LacksVersionOf(replica))))
+            HandoverPeers.Send(replica.Node, new HandoverMessage.ProgressRequest(replica), context);
         return over;
 
         bool IsOver(ReplicationWait wait) =>
             now - wait.Since >= WaitMax
-            || (wait.Replica != set.Self && !up.Exists(peer => peer.ReplicaOf(set.Self.Shard) == wait.Replica))
-            || (set.PositionOf(wait.Replica)?.Context >= wait.Context && up.TrueForAll(peer => HasApplied(peer.Node, wait)));
+            || (wait.Replica != set.Self && !replicas.Contains(wait.Replica))
+            || (
+                set.PositionOf(wait.Replica)?.Context >= wait.Context
+                && up.TrueForAll(peer => HasApplied(peer.Node, wait))
+                && HasCaughtUp(wait)
+            );
+
+        bool HasCaughtUp(ReplicationWait wait) =>
+            wait.PeerVersions is not { } versions
+            || replicas.TrueForAll(replica =>
+                versions.TryGet(replica, out var version) && (set.PositionOf(replica)?.Context ?? 0) >= version
+            );
     }
 
     private bool HasApplied(NodeId peer, ReplicationWait wait) =>
@@ -53,4 +68,9 @@ internal sealed record ReplicationWait(ReplicaId Replica, ulong Context, Monoton
 {
     /// <summary>The token of the offer that had those leases.</summary>
     public ulong Offer { get; init; }
+
+    /// <summary>If not null, this node must also apply each peer's own replica, up to the version that the peer reports first.</summary>
+    public LookupTable<ReplicaId, ulong>? PeerVersions { get; init; }
+
+    public bool LacksVersionOf(ReplicaId replica) => PeerVersions?.Contains(replica) == false;
 }

@@ -125,6 +125,16 @@ internal sealed class OwnerWrite(
     /// <summary>Sends ends, updates and changes of visibility to the listed holders that have not been asked yet.</summary>
     private IEnumerable<WriteStep> Forward(List<int> indexes, Func<Presence, bool> isIncluded)
     {
+        if (indexes.FindAll(HasMovedHere) is { Count: > 0 } moved)
+        {
+            var again = new WriteStep.Local([
+                .. moved.Select(index => operations[index] with { NotAfter = Began + LeaseClock.CallDelayMax }),
+            ]);
+            yield return again;
+            foreach (var (index, result) in moved.Zip(again.Results))
+                Merge(index, result);
+        }
+
         List<(int Index, Presence Copy)> copies = [];
         foreach (var index in indexes.Where(index => operations[index] is WriteOperation.EndLease || IsMissing(index)))
         {
@@ -169,6 +179,12 @@ internal sealed class OwnerWrite(
             yield return takeover;
             results[index] = takeover.Results[0];
         }
+
+        // A handover can bring the lease to this node after the local step. An end reaches such a copy in its last step.
+        bool HasMovedHere(int index) =>
+            operations[index] is not WriteOperation.EndLease
+            && IsMissing(index)
+            && node.Listed(operations[index].Id).Any(copy => node.IsSelf(copy.Node) && isIncluded(copy) && _asked.Add((index, copy.Node)));
     }
 
     // After an answer, the track must follow whatever has ended the lease there. After silence, it must not undo a later call.

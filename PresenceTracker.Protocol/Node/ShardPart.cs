@@ -220,7 +220,7 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
             case ShardRequest request:
                 request.Fail(fault, context);
                 break;
-            case LeaseHandoverRequested or CatchUpRequest when fault is RequestFault.Crashed(var shard, _):
+            case LeaseHandoverRequested or RelayedStep or CatchUpRequest when fault is RequestFault.Crashed(var shard, _):
                 context.Tell(Part.Shard0 + shard, message);
                 break;
             case LeaseHandoverRequested requested:

@@ -26,6 +26,15 @@ public sealed class LeaseHandoverSimulationTests
     [InlineData(1977)]
     public void A_renewal_that_is_relayed_over_a_silent_link_counts_from_its_arrival(ulong seed) => AssertPasses(seed);
 
+    [Fact]
+    public void An_update_finds_a_lease_that_moves_to_its_node_during_the_call() => AssertPasses(seed: 543);
+
+    [Fact]
+    public void A_lease_is_released_although_its_shard_crashes_on_the_answer_to_a_relayed_write() => AssertPasses(seed: 1599);
+
+    [Fact]
+    public void A_stopping_node_shows_no_gap_when_its_receiver_yields_to_a_third_node() => AssertPasses(seed: 2106);
+
     private static void AssertPasses(ulong seed)
     {
         var report = LeaseHandoverSimulation.Run(seed);
