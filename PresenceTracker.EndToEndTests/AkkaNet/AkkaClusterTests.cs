@@ -83,6 +83,13 @@ public sealed class AkkaClusterTests
             "presence.cluster.diffs = on, akka.cluster.pub-sub.gossip-interval = 200 ms"
         );
         await Task.WhenAll(cluster.Nodes.Select(node => node.AskAsync(it => it.SubscribeToNews(Topic))));
+
+        // DistributedPubSub gossips its subscriptions, and any node can be the next publisher.
+        await Eventually.HoldsAsync("every node knows all subscriptions", WaitTimeout, async () =>
+        {
+            var known = await Task.WhenAll(cluster.Nodes.Select(node => node.AskAsync(it => it.CountNewsSubscriptions())));
+            return known.All(count => count == cluster.Nodes.Count) ? null : string.Join(", ", known);
+        });
         await cluster.Nodes[0].AskAsync(it => it.Track(Topic, "probe", "{}"));
         await WaitUntilAllReceivedAsync(cluster.Nodes, "Updated", "probe", () =>
             cluster.Nodes[0].AskAsync(it => it.Update(Topic, "probe", $"{{\"n\":\"{Guid.NewGuid()}\"}}"))
