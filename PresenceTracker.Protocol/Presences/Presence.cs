@@ -119,11 +119,17 @@ public sealed class Presence
     /// <summary><see cref="Ref"/> as it is stored, in UTF-8.</summary>
     internal ReadOnlyMemory<byte> RefUtf8 => _text.AsMemory(0, RefBytes);
 
+    /// <inheritdoc cref="RefUtf8"/>
+    internal ReadOnlySpan<byte> RefSpan => _text.AsSpan(0, RefBytes);
+
     /// <summary>The meta. Each call allocates a new object, but does not copy the text.</summary>
     public Meta Meta => Meta.Of(MetaUtf8, _jsonOptions);
 
     /// <summary><see cref="Meta"/> as it is stored, without an allocation.</summary>
     internal ReadOnlyMemory<byte> MetaUtf8 => _text.AsMemory(MetaStart);
+
+    /// <inheritdoc cref="MetaUtf8"/>
+    internal ReadOnlySpan<byte> MetaSpan => _text.AsSpan(MetaStart);
 
     /// <summary>
     /// How long the presence stays listed after its connection or its node is lost, in whole milliseconds. Zero for most owners.
@@ -241,7 +247,7 @@ public sealed class Presence
     private int LoginBytes =>
         (Has(StampFlag) ? sizeof(long) : 0) + (Has(PlaceFlag) ? RoomPlace.Bytes : 0) + (Has(AttemptFlag) ? ClientAttempt.Bytes : 0);
 
-    private int MetaStart => TermStart + TermBytes + (Term > 0 ? LeaseStamps.Bytes : LoginBytes);
+    private int MetaStart => _refBytesAndTermFlag >= 0 ? TermStart : TermStart + sizeof(int) + (Term > 0 ? LeaseStamps.Bytes : LoginBytes);
 
     /// <summary>Returns whether <paramref name="owner"/> equals <see cref="Owner"/>.</summary>
     public bool IsOwnedBy(string owner) =>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Phoenix;
 using PresenceTracker.Subscriptions;
@@ -12,19 +11,19 @@ internal sealed class FeedMessage : SharedPayload
 {
     private const string StateName = "presence_state";
 
-    private readonly PresenceWriter? _write;
+    private readonly PresenceEncoder? _encode;
     private readonly EncodingCache _encodings = new((int)FeedFormat.Count, isWeak: false);
     private bool _isReserved;
 
     // Counts twice the payload's size, because both the payload and its wire encoding stay in memory.
-    private FeedMessage(string name, string? topic, PresencePayload payload, PresenceWriter? write = null)
-        : base(2L * payload.Utf8.Length) => (Name, Topic, Payload, _write) = (name, topic, payload, write);
+    private FeedMessage(string name, string? topic, PresencePayload payload, PresenceEncoder? encode = null)
+        : base(2L * payload.Utf8.Length) => (Name, Topic, Payload, _encode) = (name, topic, payload, encode);
 
-    private FeedMessage(string name, string? topic, PresenceWriter write)
-        : this(name, topic, Encode(write, MetaExtras.None), write) { }
+    private FeedMessage(string name, string? topic, PresenceEncoder encode)
+        : this(name, topic, Encode(encode, MetaExtras.None), encode) { }
 
-    /// <summary>Writes presences with the optional fields (extras) that a client has requested. See <see cref="ListFormat"/>.</summary>
-    public delegate void PresenceWriter(Utf8JsonWriter json, MetaExtras extras, bool escapesKeys);
+    /// <summary>Encodes presences with the optional fields (extras) that a client has requested. See <see cref="ListFormat"/>.</summary>
+    public delegate byte[] PresenceEncoder(MetaExtras extras, bool escapesKeys);
 
     public string Name { get; }
 
@@ -43,10 +42,10 @@ internal sealed class FeedMessage : SharedPayload
     public Func<MetaExtras, IEnumerable<ReadOnlyMemory<byte>>>? Chunks { get; private init; }
 
     /// <summary>The payload for Phoenix clients. Keys such as <c>constructor</c> are escaped, because they break old phoenix.js.</summary>
-    public PresencePayload EscapedPayload => NeedsEscaping ? Encode(_write!, MetaExtras.None, escapesKeys: true) : Payload;
+    public PresencePayload EscapedPayload => NeedsEscaping ? Encode(_encode!, MetaExtras.None, escapesKeys: true) : Payload;
 
     /// <summary>Whether it is a state, a diff or a view's change, to which <see cref="MetaExtras"/> apply.</summary>
-    public bool HasPresences => _write is not null;
+    public bool HasPresences => _encode is not null;
 
     public override long QueuedBytes => Payload.Utf8.Length;
 
@@ -56,7 +55,7 @@ internal sealed class FeedMessage : SharedPayload
 
     /// <param name="fields">Extra data that the application has looked up for each key (user), such as a display name.</param>
     public static FeedMessage State(TopicView view, IReadOnlyDictionary<string, Meta> fields) =>
-        new(StateName, view.Topic, (json, extras, escapesKeys) => PhoenixJson.WriteState(json, view, new(fields, extras, escapesKeys)))
+        new(StateName, view.Topic, (extras, escapesKeys) => PhoenixJson.State(view, new(fields, extras, escapesKeys)))
         {
             View = view,
             NeedsEscaping = view.Keys.Any(PrototypeNames.NeedsEscaping),
@@ -77,12 +76,12 @@ internal sealed class FeedMessage : SharedPayload
         if (diff.IsEmpty)
             return null;
 
-        PresenceWriter write = (json, extras, escapesKeys) => PhoenixJson.WriteDiff(json, diff, new(fields, extras, escapesKeys));
-        return new("presence_diff", after.Topic, write) { NeedsEscaping = diff.NeedsEscaping };
+        PresenceEncoder encode = (extras, escapesKeys) => PhoenixJson.Diff(diff, new(fields, extras, escapesKeys));
+        return new("presence_diff", after.Topic, encode) { NeedsEscaping = diff.NeedsEscaping };
     }
 
-    public static FeedMessage ViewChange(string id, string? topic, PresenceWriter write) =>
-        new("presence_view", topic, write) { ViewId = id };
+    public static FeedMessage ViewChange(string id, string? topic, PresenceEncoder encode) =>
+        new("presence_view", topic, encode) { ViewId = id };
 
     public static FeedMessage Count(string topic, TopicCount count) => new("presence_count", topic, PresencePayload.Count(count));
 
@@ -98,9 +97,10 @@ internal sealed class FeedMessage : SharedPayload
     public static FeedMessage KeysDiff(KeyDiff diff) => new("keys_diff", null, PresencePayload.Keys(diff));
 
     /// <summary>Returns a view's change for a client that has named the view differently. The payload is shared.</summary>
-    public FeedMessage WithViewId(string id) => new(Name, Topic, Payload, _write) { ViewId = id };
+    public FeedMessage WithViewId(string id) => new(Name, Topic, Payload, _encode) { ViewId = id };
 
-    public PresencePayload PayloadWith(MetaExtras extras) => extras == MetaExtras.None || _write is null ? Payload : Encode(_write, extras);
+    public PresencePayload PayloadWith(MetaExtras extras) =>
+        extras == MetaExtras.None || _encode is null ? Payload : Encode(_encode, extras);
 
     /// <summary>Returns the message in a wire format, which the first client that needs it encodes.</summary>
     public T Encoded<T>(FeedFormat format, Func<FeedMessage, FeedFormat, T> encode)
@@ -110,8 +110,8 @@ internal sealed class FeedMessage : SharedPayload
     /// <returns>True only for the first caller, which counts the encoding against the node's memory limit for all recipients.</returns>
     public bool TryMarkMemoryReserved() => !Interlocked.Exchange(ref _isReserved, true);
 
-    private static PresencePayload Encode(PresenceWriter write, MetaExtras extras, bool escapesKeys = false) =>
-        new(json => write(json, extras, escapesKeys));
+    private static PresencePayload Encode(PresenceEncoder encode, MetaExtras extras, bool escapesKeys = false) =>
+        new(encode(extras, escapesKeys));
 }
 
 internal enum FeedFormat

@@ -18,6 +18,8 @@ internal sealed class PresencePayload
 
     public PresencePayload(Action<Utf8JsonWriter> write) => _utf8 = JsonText.Of(write);
 
+    public PresencePayload(byte[] utf8) => _utf8 = utf8;
+
     public static PresencePayload Empty { get; } = new(_ => { });
 
     public static PresencePayload NoPresences { get; } = new(json => json.WriteRawValue("{}"));
@@ -26,7 +28,7 @@ internal sealed class PresencePayload
 
     /// <param name="fields">The enricher's fields, by key.</param>
     public static PresencePayload State(TopicView view, IReadOnlyDictionary<string, Meta> fields, MetaExtras extras = MetaExtras.None) =>
-        new(json => PhoenixJson.WriteState(json, view, new(fields, extras)));
+        new(PhoenixJson.State(view, new(fields, extras)));
 
     /// <summary><c>{"keys": number, "metas": number}</c>.</summary>
     public static PresencePayload Count(TopicCount count) => ObjectOf(json => WriteCount(json, count));

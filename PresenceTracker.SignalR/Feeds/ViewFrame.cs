@@ -72,7 +72,7 @@ internal sealed class ViewFrame(ViewChange change)
 
     private FeedMessage Encode(string? topic, FeedMetrics metrics)
     {
-        var message = FeedMessage.ViewChange(_sharedIds[0], topic, (json, extras, _) => Write(json, extras));
+        var message = FeedMessage.ViewChange(_sharedIds[0], topic, (extras, _) => JsonText.Of(json => Write(json, extras)));
         metrics.Encoded(message);
         return message;
     }

@@ -4,6 +4,7 @@ using PresenceTracker.Load;
 using PresenceTracker.Protocol.Replication;
 using PresenceTracker.SignalR.Http.Input;
 using PresenceTracker.SignalR.Http.Routing;
+using PresenceTracker.SignalR.Phoenix;
 
 namespace PresenceTracker.SignalR.Http.Endpoints;
 
@@ -30,7 +31,7 @@ internal static class LeaseEndpoints
         if (!await HasRoomForAsync(track, request.Tracker).ConfigureAwait(false))
             Refusal.Full.Throw();
         var result = await request.Tracker.TrackOrUpdateAsync(track, request.Aborted).ConfigureAwait(false);
-        return new JsonBody(new TrackedRef(result.Ref!).WriteTo, "application/json; charset=utf-8");
+        return new JsonBody(JsonText.Of(new TrackedRef(result.Ref!).WriteTo), "application/json; charset=utf-8");
     }
 
     /// <summary>Checks the bans, and lets the authorizer stamp the meta and hide the presence. It never reveals a hidden one.</summary>

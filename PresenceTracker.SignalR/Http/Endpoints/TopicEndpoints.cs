@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -17,7 +16,7 @@ internal static class TopicEndpoints
     private const int BufferedListBytesMax = 32 * 1024;
 
     // Each flush is a system call. With the last chunk, this is about what Kestrel buffers for any response.
-    private const int FlushedBytes = 48 * 1024;
+    private const int FlushedBytes = 45 * 1024;
 
     // An application's endpoint filter can read these values by their position, so new parameters go last.
     public static async Task<IResult> ListAsync(
@@ -49,14 +48,18 @@ internal static class TopicEndpoints
         var format = new ListFormat(await request.Feeds.Enricher.FetchAsync(view.Topic, view.Keys).ConfigureAwait(false), extras);
         return PhoenixJson.IsLarger(view, BufferedListBytesMax)
             ? StreamJson(request, WriteChunksAsync)
-            : new JsonBody(json => PhoenixJson.WriteState(json, view, format), "application/json");
+            : new JsonBody(PhoenixJson.State(view, format), "application/json");
 
         async Task WriteChunksAsync(Stream _)
         {
+            // Kestrel would otherwise copy what is written before the headers.
+            await request.Context.Response.StartAsync(request.Aborted).ConfigureAwait(false);
             var (writer, unflushed) = (request.Context.Response.BodyWriter, 0);
             foreach (var chunk in PhoenixJson.StateChunks(view, format))
             {
-                writer.Write(chunk.Span);
+                // Asks for the whole size, because Kestrel would otherwise split the chunk into blocks of 4 KB.
+                chunk.Span.CopyTo(writer.GetSpan(chunk.Length));
+                writer.Advance(chunk.Length);
                 if ((unflushed += chunk.Length) < FlushedBytes)
                     continue;
 
