@@ -94,16 +94,13 @@ public abstract record Owner
         return new LeaseOwner(duration, name);
     }
 
-    /// <summary>
-    /// Creates a <see cref="Lease"/> from a duration in text form, such as <c>30s</c>, <c>5 min</c>, <c>1m30s</c>, <c>00:00:30</c> or
-    /// <c>PT30S</c>.
-    /// </summary>
+    /// <summary>Parses a lease's duration, such as <c>30s</c>, <c>5 min</c>, <c>1m30s</c>, <c>00:00:30</c> or <c>PT30S</c>.</summary>
     /// <exception cref="LimitExceededException">The duration cannot be parsed, or is out of range.</exception>
-    internal static Owner ParseLease(string duration, string name = "http")
+    internal static TimeSpan ParseLeaseDuration(string duration)
     {
         ArgumentNullException.ThrowIfNull(duration);
         return TimeText.Parse(duration) is { } time && time >= LeaseOwner.DurationMin && time <= LeaseOwner.DurationMax
-            ? Lease(time, name)
+            ? time
             : throw new LimitExceededException(
                 "lease",
                 duration,

@@ -5,10 +5,11 @@ namespace PresenceTracker.SignalR.Http.Input;
 /// <summary>Validates query parameters. Endpoints bind them as text, so that an error can name the value and what is allowed.</summary>
 internal static class QueryParameters
 {
-    private const string DefaultLease = "30s";
     private const string DefaultOwner = "http";
 
-    // A backend sends the same values with most requests, and a duration takes microseconds to parse.
+    private static readonly TimeSpan DefaultLease = TimeSpan.FromSeconds(30);
+
+    // A backend sends the same lease with most requests, and a duration takes microseconds to parse.
     private static ParsedLease? _lastLease;
 
     public static bool IsSet(string? value, string name) => ParseFlag(value, name) == true;
@@ -31,12 +32,13 @@ internal static class QueryParameters
     public static Owner ParseLease(string? lease, string? owner)
     {
         CheckNotEmpty(owner, "owner");
-        if (_lastLease is { } last && (last.Lease, last.Name) == (lease, owner))
-            return last.Owner;
+        if (lease is null)
+            return Owner.Lease(DefaultLease, owner ?? DefaultOwner);
 
         try
         {
-            return (_lastLease = new(lease, owner, Owner.ParseLease(lease ?? DefaultLease, owner ?? DefaultOwner))).Owner;
+            var parsed = _lastLease is { } last && last.Text == lease ? last : _lastLease = new(lease, Owner.ParseLeaseDuration(lease));
+            return Owner.Lease(parsed.Duration, owner ?? DefaultOwner);
         }
         catch (LimitExceededException refused)
         {
@@ -47,5 +49,5 @@ internal static class QueryParameters
     public static LimitExceededException Invalid(string name, string value, string allowed) =>
         new(name, value, allowed, $"the parameter {name}");
 
-    private sealed record ParsedLease(string? Lease, string? Name, Owner Owner);
+    private sealed record ParsedLease(string Text, TimeSpan Duration);
 }
