@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
@@ -11,6 +12,7 @@ namespace PresenceTracker;
 public static class Metas
 {
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> OptionsWritingAllFields = [];
+    private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> OptionsEscapingLess = [];
 
     /// <summary>
     /// Serializes a value to a meta with <paramref name="options"/>, or else with the System.Text.Json web defaults. A struct without
@@ -111,6 +113,14 @@ public static class Metas
             IgnoreReadOnlyFields = false,
         };
 
+    // A meta keeps no optional escapes, and adding and removing them would take most of the time for text that is not ASCII.
+    private static JsonSerializerOptions CopyEscapingLess(JsonSerializerOptions options)
+    {
+        var copy = new JsonSerializerOptions(options) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+        copy.MakeReadOnly();
+        return copy;
+    }
+
     private static Meta Parse(ReadOnlySpan<byte> utf8, string parameter) =>
         Meta.TryParse(utf8, out var fault) ?? throw new InvalidMetaException(Excerpt.Of(utf8), fault!, parameter);
 
@@ -118,7 +128,7 @@ public static class Metas
     {
         try
         {
-            return Discriminators.Serialize(value, options);
+            return Discriminators.Serialize(value, OptionsEscapingLess.GetValue(options, CopyEscapingLess));
         }
         catch (Exception unserializable) when (unserializable is JsonException or NotSupportedException or ArgumentException)
         {
