@@ -26,7 +26,7 @@ internal static class PresenceHubProgram
     /// <summary>Selects the tracker, and serves <c>RoomsHub</c> in place of the built-in hub.</summary>
     public const string OursWithRooms = "presence-rooms";
 
-    /// <summary>Selects the tracker, and serves <see cref="StatesHub"/> in place of the built-in hub.</summary>
+    /// <summary>Selects the tracker, and serves <c>StatesHub</c> in place of the built-in hub.</summary>
     public const string OursWithStates = "presence-states";
 
     /// <param name="kind">One of the four constants above, <see cref="HubProgram.Ours"/> or <see cref="HubProgram.Redis"/>.</param>
@@ -52,8 +52,10 @@ internal static class PresenceHubProgram
         var signalR = builder.Services.AddSignalR().AddPresence();
         if (kind == OursWithRooms)
             RoomsHub.AddTo(signalR);
+#if LOBBIES
         if (kind == OursWithStates)
             StatesHub.AddTo(signalR);
+#endif
         if (kind == OursWithOnlineList)
         {
             signalR.AddPresenceBackplane();
@@ -68,8 +70,10 @@ internal static class PresenceHubProgram
         await using var app = builder.Build();
         if (kind == OursWithRooms)
             app.MapHub<RoomsHub>(RoomsPath);
+#if LOBBIES
         else if (kind == OursWithStates)
             app.MapHub<StatesHub>(RoomsPath);
+#endif
         else
             app.MapPresenceHub(RoomsPath);
         MapPages(app);

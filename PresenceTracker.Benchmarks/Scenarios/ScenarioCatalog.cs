@@ -37,8 +37,10 @@ internal static class ScenarioCatalog
             new SubscriptionsScenario(),
             new HubScenario(withPeers, isBrief),
             new RoomsScenario(),
+#if LOBBIES
             new RoomStatesScenario(),
             new LobbiesScenario(),
+#endif
             new CursorsScenario(withPeers, isBrief),
             new OrdinaryLoadScenario(withPeers),
             new MassLoginScenario(),
