@@ -87,7 +87,7 @@ public sealed class AkkaClusterTests
         // DistributedPubSub gossips its subscriptions, and any node can be the next publisher.
         await Eventually.HoldsAsync("every node knows all subscriptions", WaitTimeout, async () =>
         {
-            var known = await Task.WhenAll(cluster.Nodes.Select(node => node.AskAsync(it => it.CountNewsSubscriptions())));
+            var known = await Task.WhenAll(cluster.Nodes.Select(node => node.AskAsync(it => it.CountNewsListeners())));
             return known.All(count => count == cluster.Nodes.Count) ? null : string.Join(", ", known);
         });
         await cluster.Nodes[0].AskAsync(it => it.Track(Topic, "probe", "{}"));

@@ -1,5 +1,3 @@
-using Akka.Cluster.Tools.PublishSubscribe;
-
 namespace PresenceTracker.EndToEndTests.Support.Processes;
 
 /// <summary>
@@ -173,8 +171,8 @@ internal sealed class NodeCommands : IAsyncDisposable
     /// <summary>Starts an actor that subscribes to the topic's <c>PresenceNews</c>.</summary>
     public bool SubscribeToNews(string topic) => !_node!.System.ActorOf(Props.Create(() => new NewsListener(topic, _news))).IsNobody();
 
-    /// <summary>Returns how many of the cluster's subscriptions this node's DistributedPubSub knows.</summary>
-    public Task<int> CountNewsSubscriptions() => DistributedPubSub.Get(_node!.System).Mediator.Ask<int>(Count.Instance);
+    /// <inheritdoc cref="NewsListener.CountKnownAsync"/>
+    public Task<int> CountNewsListeners() => NewsListener.CountKnownAsync(_node!.System);
 
     /// <summary>Returns the changes that the actor from <see cref="SubscribeToNews"/> has received.</summary>
     public NodeReply.SeenEvent[] News() => [.. _news];
