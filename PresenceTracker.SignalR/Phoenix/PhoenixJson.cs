@@ -32,8 +32,7 @@ internal static class PhoenixJson
         foreach (var presence in view)
             writer.Add(presence);
         writer.End();
-        _cached = buffer;
-        return buffer.Take();
+        return TakeAndReturn(buffer);
     }
 
     /// <summary>Encodes a state piece by piece, so that a slow reader holds one piece. Each is valid until the next is requested.</summary>
@@ -75,8 +74,7 @@ internal static class PhoenixJson
         WriteList("{\"joins\":"u8, diff.Joins);
         WriteList(",\"leaves\":"u8, diff.Leaves);
         buffer.Append("}"u8);
-        _cached = buffer;
-        return buffer.Take();
+        return TakeAndReturn(buffer);
 
         void WriteList(ReadOnlySpan<byte> start, PhoenixMeta[] metas)
         {
@@ -102,6 +100,13 @@ internal static class PhoenixJson
     private static long EstimateBytes(Presence presence) => presence.MetaUtf8.Length + PresenceOverheadBytes;
 
     private static SegmentBuffer RentBuffer() => Interlocked.Exchange(ref _cached, null) ?? new();
+
+    private static byte[] TakeAndReturn(SegmentBuffer buffer)
+    {
+        var text = buffer.Take();
+        _cached = buffer;
+        return text;
+    }
 }
 
 /// <summary>How a state or a diff is written for a client.</summary>
