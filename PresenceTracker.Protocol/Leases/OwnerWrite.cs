@@ -127,9 +127,7 @@ internal sealed class OwnerWrite(
     {
         if (indexes.FindAll(HasMovedHere) is { Count: > 0 } moved)
         {
-            var again = new WriteStep.Local([
-                .. moved.Select(index => operations[index] with { NotAfter = Began + LeaseClock.CallDelayMax }),
-            ]);
+            var again = new WriteStep.Local([.. moved.Select(index => operations[index] with { NotAfter = Began })]);
             yield return again;
             foreach (var (index, result) in moved.Zip(again.Results))
                 Merge(index, result);
@@ -180,11 +178,12 @@ internal sealed class OwnerWrite(
             results[index] = takeover.Results[0];
         }
 
-        // A handover can bring the lease to this node after the local step. An end reaches such a copy in its last step.
+        // A handover can bring the lease here, with a higher term, after the local step. One that a later call has tracked stays as it is.
         bool HasMovedHere(int index) =>
             operations[index] is not WriteOperation.EndLease
             && IsMissing(index)
-            && node.Listed(operations[index].Id).Any(copy => node.IsSelf(copy.Node) && isIncluded(copy) && _asked.Add((index, copy.Node)));
+            && node.Listed(operations[index].Id)
+                .Any(copy => node.IsSelf(copy.Node) && copy.Term > 1 && copy.Stamps.Renewal < Began && _asked.Add((index, copy.Node)));
     }
 
     // After an answer, the track must follow whatever has ended the lease there. After silence, it must not undo a later call.
