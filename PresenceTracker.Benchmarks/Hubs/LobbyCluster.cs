@@ -13,6 +13,7 @@ internal sealed class LobbyCluster : IAsyncDisposable
 {
     public const int Servers = 3;
     public const int IdleSeconds = 20;
+    public const string LogSize = "16 KiB";
     public const string WithRule = "/with-rule";
     public const string WithoutRule = "/without-rule";
 
@@ -35,6 +36,7 @@ internal sealed class LobbyCluster : IAsyncDisposable
             builder.Services.AddPresenceTracker(options =>
             {
                 (options.NodePort, options.Hocon) = (0, "akka.loglevel = WARNING, akka.stdout-loglevel = OFF");
+                options.Hocon += $", presence.operation-log-size = {LogSize}";
                 TrackerStore.Join(options, seed);
             });
             builder

@@ -21,7 +21,9 @@ internal sealed class LobbiesScenario : Scenario
             {LobbyCluster.Servers} servers and their clients run in one process, over TCP. One client of each server enters each of
             {TimedRooms} rooms in turn, in a hub with a limit on seats and in one without. The round trip is that of a node channel's message
             to both other nodes. After a warm-up, {OpeningClients} clients enter {OpenedRooms:n0} rooms, update their states and leave them. The idle
-            timeout is {LobbyCluster.IdleSeconds} s. The heap is that of all servers.
+            timeout is {LobbyCluster.IdleSeconds} s. The heap is that of all servers. Their operation logs are limited to
+            {LobbyCluster.LogSize} per shard, so that the warm-up fills them. By default, a log grows by 17 bytes with each leave from any
+            topic, up to its limit of 1 MiB.
             """;
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
@@ -107,7 +109,7 @@ internal sealed class LobbiesScenario : Scenario
             " MB",
             after,
             [new("before", before), new($"with {open.Rooms:n0} rooms", open.Megabytes)],
-            [Target.AtMost("bytes for each room", (after - before) * 1e6 / OpenedRooms, 50)]
+            [Target.AtMost("of the heap before", after / before, 1.01)]
         );
 
         Task OpenRoomsAsync(string prefix, int count) =>
