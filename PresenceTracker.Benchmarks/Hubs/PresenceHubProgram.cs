@@ -52,7 +52,7 @@ internal static class PresenceHubProgram
         var signalR = builder.Services.AddSignalR().AddPresence();
         if (kind == OursWithRooms)
             RoomsHub.AddTo(signalR);
-#if LOBBIES
+#if !RELEASE_0_13
         if (kind == OursWithStates)
             StatesHub.AddTo(signalR);
 #endif
@@ -70,7 +70,7 @@ internal static class PresenceHubProgram
         await using var app = builder.Build();
         if (kind == OursWithRooms)
             app.MapHub<RoomsHub>(RoomsPath);
-#if LOBBIES
+#if !RELEASE_0_13
         else if (kind == OursWithStates)
             app.MapHub<StatesHub>(RoomsPath);
 #endif

@@ -37,7 +37,7 @@ internal static class ScenarioCatalog
             new SubscriptionsScenario(),
             new HubScenario(withPeers, isBrief),
             new RoomsScenario(),
-#if LOBBIES
+#if !RELEASE_0_13
             new RoomStatesScenario(),
             new LobbiesScenario(),
 #endif
