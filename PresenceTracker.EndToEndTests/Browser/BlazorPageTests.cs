@@ -164,6 +164,9 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
             var page = await _browser.OpenAsync($"{address}?name={name}");
             await Expect(page.GetByRole(AriaRole.Alert)).ToHaveTextAsync("Enter a name of up to 40 characters.");
             await Expect(page.GetByLabel("Your name")).ToBeFocusedAsync();
+
+            // The form is prerendered. A script that is still loading when the server stops would be an uncaught error.
+            await page.WaitForLoadStateAsync(LoadState.NetworkIdle);
         }
     }
 
