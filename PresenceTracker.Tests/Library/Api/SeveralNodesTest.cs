@@ -31,6 +31,10 @@ public abstract class SeveralNodesTest(int count, string hocon = "akka.loglevel 
                 options.Seeds.Add(A.Self.Address);
             _nodes.Add(PresenceNode.Start(options));
             Started(_nodes[^1]);
+
+            // A handshake is lost if the seed's actors have not started, and a fake clock may never fire the retry.
+            if (i == 0 && Clock is not null)
+                await A.Ready.InTime();
         }
 
         foreach (var node in _nodes)
