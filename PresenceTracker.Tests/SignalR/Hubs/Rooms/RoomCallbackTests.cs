@@ -70,9 +70,7 @@ public sealed class RoomCallbackTests : GuestsTest
 
         bool HasTimedOut()
         {
-            // Not so far that the clients look silent.
-            if (time.GetUtcNow() - time.Start < TimeSpan.FromSeconds(10))
-                time.Advance(TimeSpan.FromMilliseconds(250));
+            time.Advance(TimeSpan.FromMilliseconds(250));
             return hanging.IsCompleted;
         }
 
@@ -95,7 +93,7 @@ public sealed class RoomCallbackTests : GuestsTest
         await ann.SeesAsync("Slow,Bob,Secret");
 
         rules.HiddenFromSlow = ["ann"];
-        await app.Tracker.ReauthorizeAsync("slow");
+        await app.Tracker.ReauthorizeAndWaitAsync("slow");
         await slow.CallAsync("Enter", "attic", "Slow");
         await EnterAsync(app, "Cat", "Slow,Bob,Secret,Cat");
         await ann.SeesAsync("Slow,Bob,Secret,Cat");

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Hubs.Rooms;
@@ -167,13 +168,16 @@ public sealed class RoomConnectionTests : GuestsTest
     [Fact]
     public async Task An_untrack_by_the_tracker_returns_when_the_member_has_left_the_group()
     {
+        // The clock is frozen, because the call waits for the group for one second at most.
         var app = await StartAsync(
-            add: services => services.AddSingleton(typeof(HubLifetimeManager<>), typeof(SlowGroups<>)),
+            add: HubApp.BatchingClock(new FakeTimeProvider())
+                + (services => services.AddSingleton(typeof(HubLifetimeManager<>), typeof(SlowGroups<>))),
+            configure: options => options.DiffWindowMax = TimeSpan.Zero,
             hasBackplane: false
         );
         var zoe = await EnterAsync(app, "Zoe", "Zoe");
 
-        await app.Tracker.UntrackAsync(LobbyTopic, "zoe", Owner.Connection(zoe.Connection.ConnectionId!));
+        await app.Tracker.UntrackAsync(LobbyTopic, "zoe", Owner.Connection(zoe.Connection.ConnectionId!)).InTime();
         await app.Services.GetRequiredService<IHubContext<GuestsHub>>().Clients.Group(Lobby).SendAsync("said", "secret");
 
         await zoe.HasReceivedNothingAsync();
