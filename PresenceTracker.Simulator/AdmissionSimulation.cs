@@ -2,7 +2,8 @@ namespace PresenceTracker.Simulator;
 
 /// <summary>
 /// A run in which callers on random nodes race for the seats of rooms. While the nodes reach each other, exactly as many must be admitted
-/// as there are seats, also after a leave and after a partition. A silent node may delay one entry, by a second at most.
+/// as there are seats, also after a leave and after a partition. Of members who race for a new name, exactly one must get it. A silent node
+/// may delay one entry, by a second at most.
 /// </summary>
 internal sealed class AdmissionSimulation
 {
@@ -61,6 +62,7 @@ internal sealed class AdmissionSimulation
             Isolate(nodes[0], nodes[1..]);
             for (var round = 0; round < 4; round++)
                 Race();
+            RaceForName();
         });
         var nodeTime = _cluster.Events.Elapsed * _cluster.Options.Nodes;
         return RunReport.Of(_cluster, failure?.In($"admission at {_cluster.Events.Now}"), nodeTime);
@@ -86,6 +88,21 @@ internal sealed class AdmissionSimulation
         _prng.Pick(admitted).Leave(then: () => next.Add(Enter(AnyNode(), room, seats, TimeSpan.Zero)));
         RunUntilReturned(next);
         Require(next[0].IsAdmitted == true, "a seat is free once its member has left", $"{next[0].Node} kept {room} full");
+    }
+
+    private void RaceForName()
+    {
+        var (room, name) = (NewName("room"), Meta.TryParse("""{"name":"Ann"}""", out _));
+        var members = _cluster.Running.Select(node => Enter(node, room, seats: int.MaxValue, TimeSpan.Zero)).ToList();
+        RunUntilReturned(members);
+        var renames = members.ConvertAll(member => new Newcomer(member.Node, room, member.Key, int.MaxValue, DrawRuleTime())
+        {
+            Name = name,
+        });
+        renames.ForEach(rename => rename.Node.Tell(Part.Admission, rename));
+        RunUntilReturned(renames);
+        var admitted = renames.Count(rename => rename.IsAdmitted == true);
+        Require(admitted == 1, "a race for a name has one winner", $"{admitted} of {renames.Count} members of {room} got the name");
     }
 
     // The partition ends before any node is marked down.

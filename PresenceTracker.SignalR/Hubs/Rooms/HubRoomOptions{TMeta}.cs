@@ -23,8 +23,8 @@ public sealed class HubRoomOptions<TMeta> : HubRoomOptions
     /// </summary>
     /// <remarks>
     /// The rule runs for one newcomer of a room at a time in the whole cluster, so keep it quick. If it throws or takes 5 seconds, the
-    /// entry fails. It does not run for an unlisted viewer or an update. A listed member who enters again keeps the seat, but a new meta is
-    /// rejected if the rule treats it worse than the current one. In a network partition, each side decides alone.
+    /// entry fails. It does not run for an unlisted viewer or an update. A listed member who enters again keeps the seat, but gets a new
+    /// meta only if the rule allows it. The rule can run several times for one entry. In a network partition, each side decides alone.
     /// </remarks>
     public Func<HubRoom<TMeta>, TMeta, PresenceAccess>? Admit { get; set; }
 

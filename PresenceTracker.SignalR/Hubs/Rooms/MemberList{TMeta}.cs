@@ -44,6 +44,21 @@ internal sealed class MemberList<TMeta>(string name, string topicName, bool isPe
         return candidates.Count == 0 ? null : MemberEntry.AllOf(candidates, isPerConnection)[0];
     }
 
+    /// <summary>Returns the member with each other meta of its connections. It gets one of those when its latest tab closes.</summary>
+    public IEnumerable<RoomMember<TMeta>> FallbacksOf(TopicView topic, RoomMember<TMeta> member)
+    {
+        var presences = topic.GetByKey(member.Key);
+        if (presences.Count == 1 || MemberEntry.IsSplit(member.Key, isPerConnection))
+            return [];
+
+        var shown = MemberEntry.AllOf(presences, isPerConnection)[0];
+        return presences
+            .Select(presence => MemberEntry.Of(presence, isPerConnection))
+            .Where(entry => !entry.HasSameMeta(shown))
+            .Select(Read)
+            .OfType<RoomMember<TMeta>>();
+    }
+
     /// <returns>Null if the meta has another type. Other code can track anything in the room's topic.</returns>
     public RoomMember<TMeta>? Read(MemberEntry entry)
     {

@@ -21,13 +21,14 @@ internal sealed class RoomAdmission<TMeta>(RoomRegistry<TMeta> rooms, RoomMember
             var seat = membership.FindSeat(listed);
             if (seat is null || (attempt.Call is EnterRoomCall && !seat.Meta.StructurallyEquals(meta)))
             {
-                var deciding = Task.Run(() => FindRefusal(listed, meta, seat is null ? null : membership.Room.Read(seat)), token);
+                var deciding = Task.Run(() => FindRejection(listed, meta, seat, attempt.Before?.Spec.Room is null), token);
                 await ((Task)deciding).WaitAsync(RuleTimeout, time, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 token.ThrowIfCancellationRequested();
                 if (!deciding.IsCompleted)
                     throw new TimeoutException($"The Admit rule for the room '{membership.Room.Name}' did not return within 5 seconds.");
 
-                (await deciding.ConfigureAwait(false))?.Throw();
+                if (await deciding.ConfigureAwait(false) is { } rejection)
+                    throw rejection;
             }
 
             return held;
@@ -39,17 +40,34 @@ internal sealed class RoomAdmission<TMeta>(RoomRegistry<TMeta> rooms, RoomMember
         }
     }
 
-    /// <param name="seated">The caller's member, if it is still listed.</param>
-    private Refusal? FindRefusal(TopicView listed, Meta meta, RoomMember<TMeta>? seated)
+    /// <param name="seat">The caller's member, if it is still listed.</param>
+    /// <param name="isNewConnection">Whether the connection is not in the room yet.</param>
+    private PresenceException? FindRejection(TopicView listed, Meta meta, MemberEntry? seat, bool isNewConnection)
     {
         // The rule sees the members who have blocked the newcomer too, because they have seats.
-        var others = new MemberChanges<TMeta>(membership.Room, listed) { Omitted = seated is null ? [] : [seated] };
-        var view = new RoomView<TMeta>(membership, others, HiddenKeys.None, rooms.StateOf(listed.Topic));
-        var refusal = Ask(view, membership.MemberWith(meta));
+        var (room, state) = (membership.Room, rooms.StateOf(listed.Topic));
+        var others = Array.FindAll(room.MembersOf(listed), member => member.Id != seat?.Id);
+        if (Judge(membership.MemberWith(meta)) is not { } refusal)
+            return null;
 
-        // A member keeps its seat in a room that is full or locked by now. Only what its new meta causes, such as a name in use, counts.
-        return refusal is not null && seated is not null && Ask(view, seated)?.Message == refusal.Message ? null : refusal;
+        // If the listed meta gets the same answer, the room is full or locked by now. That does not show that the new meta is acceptable,
+        // because the rule reports only its first objection.
+        return isNewConnection && seat is not null && room.Read(seat) is { } seated && Judge(seated)?.Message == refusal.Message
+            ? new SeatKeptException(refusal, seat.Meta)
+            : refusal.ToException();
+
+        Refusal? Judge(RoomMember<TMeta> newcomer) =>
+            ListsToCheck(listed, others)
+                .Select(members => Ask(new(membership, new(room, listed) { Members = members }, HiddenKeys.None, state), newcomer))
+                .FirstOrDefault(found => found is not null);
     }
+
+    // No rule runs when a member returns to the meta of an older tab, so a newcomer must not take that tab's name either.
+    private IEnumerable<RoomMember<TMeta>[]> ListsToCheck(TopicView listed, RoomMember<TMeta>[] others) =>
+        others
+            .SelectMany(member => membership.Room.FallbacksOf(listed, member))
+            .Select(fallback => Array.ConvertAll(others, member => member.Id == fallback.Id ? fallback : member))
+            .Prepend(others);
 
     private Refusal? Ask(RoomView<TMeta> view, RoomMember<TMeta> newcomer) =>
         rooms.Kind.Admit!(rooms.Kind.NewRoom(view with { Newcomer = newcomer }), newcomer.Meta) is { } access

@@ -81,9 +81,13 @@ internal sealed class MemberChanges<TMeta>(MemberList<TMeta> room, TopicView top
 
     public RoomMember<TMeta>[] Left { get; init; } = [];
 
-    public RoomMember<TMeta>[] Members =>
-        field ??=
-            Omitted.Length > 0
-                ? [.. room.MembersOf(topic).ExceptBy(Omitted.Select(gone => gone.Id), member => member.Id)]
-                : room.MembersOf(topic);
+    public RoomMember<TMeta>[] Members
+    {
+        get =>
+            field ??=
+                Omitted.Length > 0
+                    ? [.. room.MembersOf(topic).ExceptBy(Omitted.Select(gone => gone.Id), member => member.Id)]
+                    : room.MembersOf(topic);
+        init;
+    }
 }

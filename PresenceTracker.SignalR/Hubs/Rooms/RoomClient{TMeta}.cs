@@ -16,7 +16,7 @@ internal sealed class RoomClient<TMeta>(HubClient client, RoomRegistry<TMeta> ro
         rooms.Tracker.Settings.CheckKey(key);
         var source = new FeedSource((_, _) => rooms.OpenAsync(client, room, key));
         var call = new EnterRoomCall(rooms, key, Serialize(meta), source) { MetaSetAt = NextMetaTime(room, key), IsUnlisted = isUnlisted };
-        var membership = (RoomMembership<TMeta>)((Grant)(await CallAsync(room, call).ConfigureAwait(false))!).List!;
+        var membership = (RoomMembership<TMeta>)((Grant)(await EnterOrKeepSeatAsync(room, call).ConfigureAwait(false))!).List!;
         try
         {
             await membership.JoinedGroup.ConfigureAwait(false);
@@ -103,6 +103,18 @@ internal sealed class RoomClient<TMeta>(HubClient client, RoomRegistry<TMeta> ro
     }
 
     public Task UnwatchRoomsAsync() => client.Session.CallAsync(DirectorySlot, new UnsubscribeCall());
+
+    private async Task<object?> EnterOrKeepSeatAsync(string room, EnterRoomCall call)
+    {
+        try
+        {
+            return await CallAsync(room, call).ConfigureAwait(false);
+        }
+        catch (SeatKeptException seat)
+        {
+            return await CallAsync(room, call with { Meta = seat.Listed }).ConfigureAwait(false);
+        }
+    }
 
     private RoomMembership<TMeta>? MembershipIn(string room) =>
         client.Presences.GrantOf(rooms.TopicOf(room))?.List as RoomMembership<TMeta>;

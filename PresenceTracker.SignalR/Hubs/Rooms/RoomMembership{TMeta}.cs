@@ -56,7 +56,7 @@ internal sealed class RoomMembership<TMeta>(RoomRegistry<TMeta> rooms, MemberLis
     }
 
     /// <returns>The place to write with the meta.</returns>
-    public RoomPlace OnWriting(AuthorizerAnswer answer, long metaSetAt)
+    public RoomPlace OnWriting(AuthorizerAnswer answer, long metaSetAt, bool isEntry)
     {
         // The group comes first, so that a client that sees the new member reaches it. The presence does not wait for the backplane, which
         // can take a second after a server has failed.
@@ -73,12 +73,12 @@ internal sealed class RoomMembership<TMeta>(RoomRegistry<TMeta> rooms, MemberLis
         {
             if (before is { IsInvisible: false })
                 Interlocked.Increment(ref _returns);
-            return new(room.NextJoinTime(topic, Tracker.SystemClock.GetUtcNow()), metaSetAt);
+            return new(room.NextJoinTime(topic, Tracker.SystemClock.GetUtcNow()), metaSetAt, AdmittedAt: metaSetAt);
         }
 
         // An equal meta changes nothing, unless another connection of the member may have set another one meanwhile.
         var isRepeated = seat is { HasOnePresence: true, HasEntered: true } && seat.Meta.StructurallyEquals(answer.Meta);
-        return isRepeated ? seat.Place : seat.Place with { MetaSetAt = metaSetAt };
+        return isRepeated ? seat.Place : new(seat.Place.JoinedAt, metaSetAt, isEntry ? metaSetAt : seat.Place.AdmittedAt);
     }
 
     /// <summary>Returns the member with the meta that was set last, even if this connection has yet to publish it.</summary>

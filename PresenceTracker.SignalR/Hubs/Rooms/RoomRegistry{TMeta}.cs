@@ -141,7 +141,8 @@ internal sealed class RoomRegistry<TMeta> : IRoomRules
                 .ConfigureAwait(false);
 
     public RoomPlace OnWriting(Attempt attempt) =>
-        MembershipOf(attempt, attempt.Preparation?.List).OnWriting(attempt.Answer, attempt.Change.Next!.MetaSetAt);
+        MembershipOf(attempt, attempt.Preparation?.List)
+            .OnWriting(attempt.Answer, attempt.Change.Next!.MetaSetAt, isEntry: attempt.Call is EnterRoomCall);
 
     public async Task ReportRemovedAsync(ClientSession session, string topic, Refusal reason)
     {

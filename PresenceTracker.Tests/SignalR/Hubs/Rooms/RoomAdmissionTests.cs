@@ -54,7 +54,7 @@ public sealed class RoomAdmissionTests : TablesTest
     }
 
     [Fact]
-    public async Task A_member_who_enters_again_cannot_take_a_name_in_use_but_keeps_her_seat_in_a_full_room()
+    public async Task A_member_who_enters_again_can_take_only_a_free_name()
     {
         var servers = await StartServersAsync(2);
         var ann = await EnterAsync(servers[0], "Ann");
@@ -65,10 +65,52 @@ public sealed class RoomAdmissionTests : TablesTest
             Assert.EndsWith("That name is taken.", await ResultAsync(tab.FailsAsync("Enter", Lobby, "Bob")), StringComparison.Ordinal);
         await Time.RunAsync(ann.CallAsync("Enter", Lobby, "Annie"));
         Assert.Equal("Annie,Bob", NamesIn(servers[0]));
+    }
 
+    [Fact]
+    public async Task A_member_of_a_locked_room_keeps_her_seat_through_a_reload_but_cannot_take_a_name_in_use()
+    {
+        var servers = await StartServersAsync(2);
+        var ann = await EnterAsync(servers[0], "Ann");
+        await EnterAsync(servers[1], "Bob");
         await UpdateAsync(servers[0], table => table with { Seats = 0 });
-        await Time.RunAsync(otherTab.CallAsync("Enter", Lobby, "Anna"));
-        Assert.Equal("Anna,Bob", NamesIn(servers[1]));
+
+        Assert.EndsWith("The table is full.", await ResultAsync(ann.FailsAsync("Enter", Lobby, "Bob")), StringComparison.Ordinal);
+        var reloaded = await ConnectAsync(servers[1], "ann");
+        await Time.RunAsync(ann.DisposeAsync().AsTask());
+        await Time.RunAsync(reloaded.CallAsync("Enter", Lobby, "Bob"));
+        await Time.AdvanceAsync(Seconds(5));
+
+        Assert.All(servers, server => Assert.Equal("Ann,Bob", NamesIn(server)));
+    }
+
+    [Fact]
+    public async Task A_new_name_is_taken_on_another_server_before_that_server_lists_it()
+    {
+        var servers = await StartServersAsync(2, "\npresence.flush-window = 400 ms");
+        var (ann, bob) = (await EnterAsync(servers[0], "Ann"), await ConnectAsync(servers[1], "bob"));
+        await Time.AdvanceAsync(Seconds(1));
+
+        // The first change opens the flush window, in which the second one waits.
+        await Time.RunAsync(ann.CallAsync("Enter", Lobby, "Anna"));
+        await Time.RunAsync(ann.CallAsync("Enter", Lobby, "Annie"));
+
+        Assert.EndsWith("That name is taken.", await ResultAsync(bob.FailsAsync("Enter", Lobby, "Annie")), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_name_of_an_older_tab_is_taken_until_that_tab_leaves()
+    {
+        var servers = await StartServersAsync(2);
+        var olderTab = await EnterAsync(servers[0], "Ann");
+        var (newerTab, bob) = (await ConnectAsync(servers[1], "ann"), await ConnectAsync(servers[1], "bob"));
+        await Time.RunAsync(newerTab.CallAsync("Enter", Lobby, "Annie"));
+
+        Assert.EndsWith("That name is taken.", await ResultAsync(bob.FailsAsync("Enter", Lobby, "Ann")), StringComparison.Ordinal);
+        await Time.RunAsync(olderTab.CallAsync("Leave", Lobby));
+        await Time.RunAsync(bob.CallAsync("Enter", Lobby, "Ann"));
+
+        Assert.Equal("Annie,Ann", NamesIn(servers[1]));
     }
 
     [Fact]

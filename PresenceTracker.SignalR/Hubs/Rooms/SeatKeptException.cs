@@ -1,0 +1,10 @@
+namespace PresenceTracker.SignalR.Hubs.Rooms;
+
+/// <summary>The admission rule has closed the room to any entry, but the caller is still listed and can enter with the listed meta.</summary>
+internal sealed class SeatKeptException : PresenceException
+{
+    public SeatKeptException(Refusal refusal, Meta listed)
+        : base(refusal.Message) => (Code, Listed) = (refusal.Code, listed);
+
+    public Meta Listed { get; }
+}
