@@ -29,8 +29,9 @@ internal readonly record struct RemovalFilter(string? Topic, string? Key, string
 {
     public static bool IsReserved(string topic) => topic is BanLease.Topic or ReportingCore.Topic;
 
-    public bool Matches(Presence presence) =>
-        (Owner is null || presence.IsOwnedBy(Owner))
-        && (Key is null || presence.Key == Key)
-        && (Topic is null ? !IsReserved(presence.Topic) : presence.Topic == Topic);
+    public bool Matches(Presence presence) => (Owner is null || presence.IsOwnedBy(Owner)) && Matches(presence.Topic, presence.Key);
+
+    public bool Matches(PresenceId id) => (Owner is null || id.Owner == Owner) && Matches(id.Topic, id.Key);
+
+    private bool Matches(string topic, string key) => (Key is null || key == Key) && (Topic is null ? !IsReserved(topic) : topic == Topic);
 }

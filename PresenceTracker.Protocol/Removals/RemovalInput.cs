@@ -30,7 +30,7 @@ internal sealed record RemovalOutcome(int Count, List<NodeId> Unanswered, bool I
         );
 }
 
-/// <summary>An effect: this node has applied a removal that has ended some of its presences, or is a kick.</summary>
+/// <summary>An effect: this node has applied a removal that has ended some of its presences, or can concern its connections.</summary>
 /// <param name="From">Null if the caller is local.</param>
 /// <param name="Cutoff">What began on this node at this time or later is not affected.</param>
 /// <param name="ClosesAllConnections">False if the kicked user is known to have connected again since.</param>

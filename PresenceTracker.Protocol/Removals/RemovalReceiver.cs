@@ -91,7 +91,7 @@ internal sealed class RemovalReceiver(LeaseClock clock, RememberedRemovals remem
                 var ended = found[index].Where(one => one.Fate == RemovalFate.Ended).Select(one => one.Presence.Id).ToImmutableArray();
                 var hasReconnected = !isPrompt && found[index].Any(one => one is { Fate: RemovalFate.Later, Presence.Term: 0 });
                 var couldBeConnected = isPrompt || cutoff > remembered.StartedAt;
-                if (!ended.IsEmpty || (record.KickedUser is not null && couldBeConnected))
+                if (!ended.IsEmpty || couldBeConnected)
                     context.Execute(new RemovalApplied(from, record, cutoff, ended, couldBeConnected && !hasReconnected));
             }
 

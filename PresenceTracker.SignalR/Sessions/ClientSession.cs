@@ -110,7 +110,11 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     /// <summary>Asks the authorizer again about every subscription, and ends those that it rejects.</summary>
     public void Reauthorize() => Driver.Apply(static core => core.RaiseEpoch());
 
-    public void SetConnected(bool isConnected) => Driver.Apply(core => core.SetConnected(isConnected));
+    public void SetConnected(bool isConnected)
+    {
+        Registry.OnSocketChanged(this, isConnected);
+        Driver.Apply(core => core.SetConnected(isConnected));
+    }
 
     /// <summary>Completes when every subscription has been checked since access last changed or, after a disconnect, has ended.</summary>
     public Task WhenSettledAsync()

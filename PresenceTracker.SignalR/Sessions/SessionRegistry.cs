@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Handlers;
+using PresenceTracker.Protocol.Removals;
 using PresenceTracker.Protocol.Time;
 using PresenceTracker.SignalR.Configuration;
 using PresenceTracker.SignalR.Enrichment;
@@ -28,6 +29,9 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
 
     // With the time since which each session is the user's, so that a late kick spares their next sign-in.
     private readonly Dictionary<string, Dictionary<ClientSession, LeaseStamp>> _byUser = new(StringComparer.Ordinal);
+
+    // With the time of the loss, so that a late removal spares what began after it.
+    private readonly ConcurrentDictionary<ClientSession, LeaseStamp> _withoutSocket = new();
     private readonly ILogger _logger;
 
     public SessionRegistry(
@@ -60,6 +64,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         tracker.Events.ConnectionPresenceEnded += OnPresenceEnded;
         tracker.Events.OnConnectionUntracked = (id, topic) => OfOwner(id)?.LeaveUntrackedRoomsAsync(topic) ?? Task.CompletedTask;
         tracker.Events.ConnectionPresenceRemoved += OnPresenceRemoved;
+        tracker.Events.RemovalApplied += OnRemovalApplied;
         tracker.ConnectionRemoved += OnConnectionRemoved;
         SignOuts = signOuts;
         signOuts?.Added += name => Array.ForEach(Of(name), CloseIfSignedOut);
@@ -166,6 +171,16 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         CloseIfSignedOut(session);
     }
 
+    public void OnSocketChanged(ClientSession session, bool isConnected)
+    {
+        if (!isConnected)
+            _withoutSocket.TryAdd(session, Tracker.LeaseClock.Next());
+
+        // The loss can be reported after the session has been removed.
+        if (isConnected || _sessions.GetValueOrDefault(session.Id) != session)
+            _withoutSocket.TryRemove(session, out _);
+    }
+
     public void CloseIfSignedOut(ClientSession session)
     {
         var (caller, credentials) = (session.Client.Caller, session.Client.Credentials);
@@ -177,6 +192,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     public void Remove(ClientSession session, IEnumerable<string> userIds)
     {
         _sessions.TryRemove(KeyValuePair.Create(session.Id, session));
+        _withoutSocket.TryRemove(session, out _);
         lock (_byUser)
         {
             foreach (var userId in userIds)
@@ -226,6 +242,8 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     [LoggerMessage(3061, LogLevel.Error, "The authorizer failed or timed out in IsInvisibleAsync. The user is not listed in '{Topic}'")]
     public partial void LogIsInvisibleFailed(Exception exception, string topic);
 
+    private static Refusal Removed(string text) => Kicked(text.Length > 0 ? text : "The server removed this presence.");
+
     private void OnBanned(string key, PresenceBan _) => Array.ForEach(Of(key), session => session.Reauthorize());
 
     private void OnPresenceEnded(string connectionId, PresenceEvent leave)
@@ -236,12 +254,25 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
 
     private void OnPresenceRemoved(string connectionId, PresenceId removed, string text)
     {
-        var reason = Kicked(text.Length > 0 ? text : "The server removed this presence.");
+        var reason = Removed(text);
         OfOwner(connectionId)?.Driver.Post(core => core.Revoke(IsRemoved, reason));
 
         // A server-tracked subscription without an owner has no presence. It only feeds a hub's callbacks, such as OnUserOnline, and stays.
         bool IsRemoved(SubscriptionSpec spec) =>
             (spec.Topic, spec.Key) == (removed.Topic, removed.Key) && spec is not { IsServerTracked: true, Owner: null };
+    }
+
+    // A session that waits for its client to resume can outlast its presences, and would then track them again.
+    private void OnRemovalApplied(RemovalApplied applied)
+    {
+        foreach (var (session, lostAt) in _withoutSocket)
+        {
+            if (lostAt < applied.Cutoff)
+                session.Driver.Post(core => core.Revoke(IsRemoved, Removed(applied.Record.Reason)));
+        }
+
+        bool IsRemoved(SubscriptionSpec spec) =>
+            spec.Owner is { } owner && applied.Record.Filter.Matches(new PresenceId(spec.Topic!, spec.Key!, owner.Id));
     }
 
     private void OnConnectionRemoved(string connectionId, string reason)

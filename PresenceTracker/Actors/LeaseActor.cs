@@ -84,5 +84,6 @@ internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.
             ThreadPool.UnsafeQueueUserWorkItem(Runtime.Events.RemoveConnections, applied, preferLocal: false);
         else
             Runtime.Events.RaisePresencesRemoved(new HolderCall(action, applied.Ended, applied.Record.Reason));
+        Runtime.Events.RaiseRemovalApplied(applied);
     }
 }

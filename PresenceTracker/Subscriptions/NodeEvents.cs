@@ -51,6 +51,9 @@ internal sealed class NodeEvents
     /// </summary>
     public event Action<string, PresenceId, string>? ConnectionPresenceRemoved;
 
+    /// <summary>Raised for a removal even if it has found no presence here. A handler must not block or throw.</summary>
+    public event Action<RemovalApplied>? RemovalApplied;
+
     /// <summary>The log for handler failures; set before any event is raised.</summary>
     public ILogger Log { get; set; } = NullLogger.Instance;
 
@@ -105,6 +108,8 @@ internal sealed class NodeEvents
         foreach (var id in call.Ids.Where(id => Owner.ConnectionOwner.IsId(id.Owner)))
             ConnectionPresenceRemoved?.Invoke(Owner.ConnectionOwner.Of(id.Owner).ConnectionId, id, call.Text);
     }
+
+    public void RaiseRemovalApplied(RemovalApplied applied) => RemovalApplied?.Invoke(applied);
 
     public void RemoveUser(string userId, string reason)
     {

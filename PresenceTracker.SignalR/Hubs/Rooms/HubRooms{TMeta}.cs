@@ -42,7 +42,8 @@ public class HubRooms<TMeta>
 
     /// <summary>
     /// Like <see cref="EnterAsync"/>, for a viewer: the caller gets the room's callbacks and group messages, but is in no list or count.
-    /// The admission rule does not run. To make the viewer a member, call <see cref="EnterAsync"/>.
+    /// The admission rule does not run, and <see cref="Find(HubCallerContext)"/> does not return it. To make the viewer a member, call
+    /// <see cref="EnterAsync"/>.
     /// </summary>
     /// <inheritdoc cref="EnterAsync" path="/exception"/>
     public Task EnterUnlistedAsync(HubCallerContext connection, string room, TMeta meta) =>
@@ -65,7 +66,7 @@ public class HubRooms<TMeta>
 
     /// <summary>
     /// Returns the caller as a member of the room that it has entered last, among those that it is still in. The meta includes the caller's
-    /// latest update, even if that is not published yet. An invisible caller is found too.
+    /// latest update, even if that is not published yet. An invisible caller is found too, but an unlisted viewer is not.
     /// </summary>
     /// <returns>Null if the caller is in no room.</returns>
     public RoomMember<TMeta>? Find(HubCallerContext connection) => ClientOf(connection).FindLatest();

@@ -19,7 +19,7 @@ internal sealed class RoomAdmission<TMeta>(RoomRegistry<TMeta> rooms, RoomMember
         {
             var (listed, meta) = (rooms.Tracker.List(topic), attempt.Answer.Meta);
             var seat = membership.FindSeat(listed);
-            if (seat is null || (attempt.Call is EnterRoomCall && !seat.Meta.StructurallyEquals(meta)))
+            if (seat is null || BringsNewMeta(attempt, seat, listed))
             {
                 var deciding = Task.Run(() => FindRejection(listed, meta, seat, attempt.Before?.Spec.Room is null), token);
                 await ((Task)deciding).WaitAsync(RuleTimeout, time, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -39,6 +39,15 @@ internal sealed class RoomAdmission<TMeta>(RoomRegistry<TMeta> rooms, RoomMember
             throw;
         }
     }
+
+    // A tab that has timed out or was invisible has not kept others from taking its name.
+    private bool BringsNewMeta(Attempt attempt, MemberEntry seat, TopicView listed) =>
+        !seat.Meta.StructurallyEquals(attempt.Answer.Meta)
+        && (
+            attempt.Call is EnterRoomCall entry
+                ? !(entry.HasListedMeta && seat.Meta.StructurallyEquals(entry.Meta))
+                : !membership.IsListedIn(listed)
+        );
 
     /// <param name="seat">The caller's member, if it is still listed.</param>
     /// <param name="isNewConnection">Whether the connection is not in the room yet.</param>

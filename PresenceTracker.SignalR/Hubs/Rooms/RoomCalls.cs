@@ -9,6 +9,9 @@ internal sealed record EnterRoomCall(IRoomRules Rules, string Key, Meta Meta, Fe
 
     public bool IsUnlisted { get; init; }
 
+    /// <summary>Whether <see cref="Meta"/> is that of the caller's listed member. See <see cref="SeatKeptException"/>.</summary>
+    public bool HasListedMeta { get; init; }
+
     public override Change Plan(Slot slot)
     {
         var before = slot.Grant?.Spec ?? new SubscriptionSpec(slot.Id.Name);

@@ -55,12 +55,14 @@ internal sealed class RoomClient<TMeta>(HubClient client, RoomRegistry<TMeta> ro
             await callbacks.Runner.EndAsync().WaitAsync(client.Aborted).ConfigureAwait(false);
     }
 
-    public RoomMember<TMeta>? Find(string room) => MembershipIn(room)?.Current();
+    public RoomMember<TMeta>? Find(string room) => UnlessViewer(client.Presences.GrantOf(rooms.TopicOf(room)))?.Current();
 
     public RoomMember<TMeta>? FindLatest() =>
         client
             .Session.Driver.Read(core =>
-                core.Slots.Values.Select(slot => slot.Grant?.List).OfType<RoomMembership<TMeta>>().MaxBy(membership => membership.Number)
+                core.Slots.Values.Select(slot => UnlessViewer(slot.Grant))
+                    .OfType<RoomMembership<TMeta>>()
+                    .MaxBy(membership => membership.Number)
             )
             ?.Current();
 
@@ -104,6 +106,10 @@ internal sealed class RoomClient<TMeta>(HubClient client, RoomRegistry<TMeta> ro
 
     public Task UnwatchRoomsAsync() => client.Session.CallAsync(DirectorySlot, new UnsubscribeCall());
 
+    // Hubs use Find to check that the caller may act in the room.
+    private static RoomMembership<TMeta>? UnlessViewer(Grant? grant) =>
+        grant is { Spec.IsUnlisted: false } ? grant.List as RoomMembership<TMeta> : null;
+
     private async Task<object?> EnterOrKeepSeatAsync(string room, EnterRoomCall call)
     {
         try
@@ -112,7 +118,7 @@ internal sealed class RoomClient<TMeta>(HubClient client, RoomRegistry<TMeta> ro
         }
         catch (SeatKeptException seat)
         {
-            return await CallAsync(room, call with { Meta = seat.Listed }).ConfigureAwait(false);
+            return await CallAsync(room, call with { Meta = seat.Listed, HasListedMeta = true }).ConfigureAwait(false);
         }
     }
 

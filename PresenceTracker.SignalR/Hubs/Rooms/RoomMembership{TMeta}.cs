@@ -103,10 +103,9 @@ internal sealed class RoomMembership<TMeta>(RoomRegistry<TMeta> rooms, MemberLis
     /// session.
     /// </summary>
     public bool IsMissingFrom(TopicView topic, HiddenKeys hidden) =>
-        topic.GetByKey(key).OwnedBy(_owner.Id).Count == 0
-        && _written is { IsInvisible: false }
-        && !hidden.Contains(key)
-        && Tracker.ListInvisible(room.Topic).GetByKey(key).OwnedBy(_owner.Id).Count == 0;
+        !IsListedIn(topic) && _written is { IsInvisible: false } && !hidden.Contains(key) && !IsListedIn(Tracker.ListInvisible(room.Topic));
+
+    public bool IsListedIn(TopicView topic) => topic.GetByKey(key).OwnedBy(_owner.Id).Count > 0;
 
     public void Start() => Callbacks?.Start();
 

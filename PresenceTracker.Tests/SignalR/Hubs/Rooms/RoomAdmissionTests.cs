@@ -67,9 +67,12 @@ public sealed class RoomAdmissionTests : TablesTest
         Assert.Equal("Annie,Bob", NamesIn(servers[0]));
     }
 
-    [Fact]
-    public async Task A_member_of_a_locked_room_keeps_her_seat_through_a_reload_but_cannot_take_a_name_in_use()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_member_of_a_locked_room_keeps_her_seat_through_a_reload_but_cannot_take_a_name_in_use(bool isStamped)
     {
+        Privacy.StampsConnection = isStamped;
         var servers = await StartServersAsync(2);
         var ann = await EnterAsync(servers[0], "Ann");
         await EnterAsync(servers[1], "Bob");

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
+using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Hubs.Rooms;
@@ -129,6 +130,50 @@ public sealed class RoomConnectionTests : GuestsTest
         await guest.ReceivesAsync("hello");
     }
 
+    [Theory]
+    [InlineData("close", "removed: Go.")]
+    [InlineData("remove", "removed: Go.")]
+    [InlineData("remove another", "lobby first = Bob")]
+    public async Task A_removal_reaches_a_member_that_resumes_after_the_leave_grace(string action, string expected)
+    {
+        var (app, balancer, bob) = await StartWithResumableClientAsync("bob", "presence.leave-grace = 10 ms");
+        balancer.Partition();
+        await UntilListedAsync(app, "");
+
+        await (
+            action switch
+            {
+                "close" => RoomsOf(app).CloseAsync(Lobby, "Go."),
+                "remove" => RoomsOf(app).RemoveAsync(Lobby, "bob", "Go."),
+                _ => RoomsOf(app).RemoveAsync(Lobby, "ann", "Go."),
+            }
+        ).InTime();
+        balancer.Heal();
+
+        await bob.ReceivesAsync(expected);
+    }
+
+    [Fact]
+    public async Task A_tab_that_resumes_after_the_leave_grace_cannot_bring_back_a_name_in_use()
+    {
+        var (app, balancer, tab) = await StartWithResumableClientAsync("ann", "presence.leave-grace = 10 ms", UniqueNames);
+        await EnterAsync(app, "Ann", "Ann");
+        await tab.CallAsync("Enter", Lobby, "Cat");
+        await tab.SeesAsync("Cat");
+        balancer.Partition();
+        await UntilListedAsync(app, "Ann");
+        await EnterAsync(app, "Cat", "Ann,Cat");
+
+        balancer.Heal();
+
+        while (await tab.NextAsync() is var next && next != "removed: That name is taken.")
+            Assert.DoesNotContain("Cat,Cat", next, StringComparison.Ordinal);
+        Assert.Equal("Ann,Cat", RoomReport.NamesOf(RoomsOf(app).List(Lobby)));
+
+        static PresenceAccess UniqueNames(HubRoom<Guest> room, Guest guest) =>
+            room.Members.Any(member => member.Meta == guest) ? PresenceAccess.Refused("That name is taken.") : PresenceAccess.Allowed;
+    }
+
     [Fact]
     public async Task A_guest_with_a_client_ID_that_reconnects_is_one_member_and_keeps_its_place_in_a_full_room()
     {
@@ -234,10 +279,17 @@ public sealed class RoomConnectionTests : GuestsTest
         await app.Tracker.WaitForIdleAsync().InTime();
     }
 
-    private async Task<(HubApp App, Balancer Balancer, GuestClient Client)> StartWithResumableClientAsync(string? user, string hocon = "")
+    private async Task<(HubApp App, Balancer Balancer, GuestClient Client)> StartWithResumableClientAsync(
+        string? user,
+        string hocon = "",
+        Func<HubRoom<Guest>, Guest, PresenceAccess>? admit = null
+    )
     {
         UsesSockets = true;
-        var app = await StartAsync(hocon: hocon);
+        var app = await StartAsync(
+            rooms => (rooms.Admit, rooms.OnRemoved) = (admit, (client, removal) => client.SendAsync("said", $"removed: {removal.Reason}")),
+            hocon: hocon
+        );
         var balancer = DisposeAfterTest(new Balancer(app.Url));
         var client = DisposeAfterTest(new GuestClient(balancer.Url, user, builder => builder.WithStatefulReconnect()));
         await client.Connection.StartAsync().InTime();

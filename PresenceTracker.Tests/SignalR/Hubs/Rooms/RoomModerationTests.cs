@@ -99,6 +99,19 @@ public sealed class RoomModerationTests : TablesTest
         await Time.RunAsync(ann.ReceivesAsync("lobby +Eve = Ann,Eve"));
     }
 
+    [Fact]
+    public async Task An_unlisted_viewer_is_not_found_as_a_member()
+    {
+        var eve = await EnterAsync((await StartServersAsync(1))[0], "Eve", "View");
+
+        Assert.Null(await ResultAsync(eve.FindAsync()));
+        Assert.Null(await ResultAsync(eve.FindAsync(Lobby)));
+
+        await Time.RunAsync(eve.CallAsync("Enter", Lobby, "Eve"));
+        await Time.RunAsync(eve.CallAsync("View", "attic", "Eve"));
+        Assert.Equal(Lobby, (await ResultAsync(eve.FindAsync()))?.Room);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

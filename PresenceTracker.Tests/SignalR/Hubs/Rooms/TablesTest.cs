@@ -126,6 +126,22 @@ public abstract class TablesTest : VirtualNodesTest
 
         public string[] HiddenFromBob { get; set; } = [];
 
+        /// <summary>Whether each meta gets a field that differs between connections.</summary>
+        public bool StampsConnection { get; set; }
+
+        public override ValueTask<Meta> StampMetaAsync(
+            PresenceCaller caller,
+            string topic,
+            string key,
+            Meta meta,
+            CancellationToken token
+        ) =>
+            new(
+                StampsConnection
+                    ? Meta.TryParse($$"""{"name":"{{meta.As<Guest>()!.Name}}","via":"{{caller.ConnectionId}}"}""", out _)!
+                    : meta
+            );
+
         public override ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken token) =>
             new(key == Invisible);
 
@@ -142,6 +158,8 @@ public abstract class TablesTest : VirtualNodesTest
         public Task Rename(string room, string name) => rooms.UpdateAsync(Context, room, new Guest(name));
 
         public Task Seek(string room, int position) => rooms.UpdateStateAsync(room, table => table with { Position = position });
+
+        public RoomMember<Guest>? Find(string? room) => room is null ? rooms.Find(Context) : rooms.Find(Context, room);
 
         public Task Leave(string room) => rooms.LeaveAsync(Context, room);
 
