@@ -70,9 +70,6 @@ internal static partial class HostApplication
         // Stop the hub from reading Presence:Hub itself. HostSettings has merged that section with the arguments and the environment.
         builder.Services.AddSingleton(new HubSection(configuration: null));
 
-        // Handle received data on the thread that read it, which saves a thread switch. This is unsafe only for code that blocks.
-        builder.Services.Configure<SocketTransportOptions>(sockets => sockets.UnsafePreferInlineScheduling = true);
-
         // By default, Kestrel reads 1 MiB ahead for each client that sends faster than its calls are handled.
         builder.Services.Configure<SocketTransportOptions>(sockets => sockets.MaxReadBufferSize = 64 * 1024);
         builder.Services.AddCors(cors =>
