@@ -1,11 +1,11 @@
 # Builds an image of the standalone server: docker build -t presence-tracker .   See docs/operations/docker.md.
-FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 WORKDIR /source
 COPY . .
 # ReadyToRun lets a node that has just started handle a burst of reconnecting clients.
 RUN dotnet publish PresenceTracker.Host -c Release -p:PublishReadyToRun=true -o /app
 
-FROM mcr.microsoft.com/dotnet/aspnet:10.0
+FROM mcr.microsoft.com/dotnet/aspnet:11.0
 WORKDIR /app
 COPY --from=build /app .
 COPY config config

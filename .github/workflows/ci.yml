@@ -12,21 +12,21 @@ on:
 permissions:
   contents: read
 
-# setup-dotnet installs the latest .NET 10 SDK into an empty folder. Among a runner's own SDKs, global.json selects an older one.
+# setup-dotnet installs the latest .NET 11 SDK into an empty folder. Among a runner's own SDKs, global.json selects an older one.
 jobs:
   # The scripts install Debian packages as root. Ubuntu has Chromium only as a snap.
   linux:
     if: github.event_name != 'schedule'
     runs-on: ubuntu-latest
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --init --shm-size=1g
     timeout-minutes: 40
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
         env:
           DOTNET_INSTALL_DIR: ${{ runner.temp }}/dotnet
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
@@ -51,20 +51,9 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
         env:
           DOTNET_INSTALL_DIR: ${{ runner.temp }}/dotnet
-      - run: dotnet test
-
-  # The hosted runners have several SDKs. This image has only the newest SDK and its runtime.
-  newest-sdk:
-    if: github.event_name != 'schedule'
-    runs-on: ubuntu-latest
-    container: mcr.microsoft.com/dotnet/sdk:11.0
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v5
-      - run: dotnet build
       - run: dotnet test
 
   # Builds the Dockerfile, and uses the three nodes of the Compose file through their proxy.
@@ -115,14 +104,14 @@ jobs:
         area: ${{ fromJSON(needs.areas.outputs.names) }}
     runs-on: ubuntu-latest
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --init --shm-size=1g --privileged --sysctl net.ipv6.conf.all.disable_ipv6=0
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
         env:
           DOTNET_INSTALL_DIR: ${{ runner.temp }}/dotnet
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
@@ -149,21 +138,21 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
         env:
           DOTNET_INSTALL_DIR: ${{ runner.temp }}/dotnet
       - run: dotnet run -c Release --project PresenceTracker.Benchmarks -- scenarios --against "$(.ci/previous-release)"
 
   packages:
     if: github.ref_type == 'tag'
-    needs: [linux, default-suite, newest-sdk, image]
+    needs: [linux, default-suite, image]
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
         env:
           DOTNET_INSTALL_DIR: ${{ runner.temp }}/dotnet
       - name: Check that the tag matches the version

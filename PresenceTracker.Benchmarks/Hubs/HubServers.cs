@@ -1,5 +1,3 @@
-using System.Net.Http.Json;
-
 namespace PresenceTracker.Benchmarks.Hubs;
 
 /// <summary>Two <see cref="PresenceHubProgram"/> processes, and their Redis server if they use one.</summary>

@@ -92,7 +92,7 @@ public sealed class PublishedClientTests
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <LangVersion>9</LangVersion>
                 <{property}>true</{property}>
                 <TrimmerSingleWarn>false</TrimmerSingleWarn>

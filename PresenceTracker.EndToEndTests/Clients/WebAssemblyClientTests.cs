@@ -63,7 +63,7 @@ public sealed class WebAssemblyClientTests(Chromium chromium) : IClassFixture<Ch
             $"""
             <Project Sdk="Microsoft.NET.Sdk.WebAssembly">
               <PropertyGroup>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <PublishTrimmed>false</PublishTrimmed>
                 <CompressionEnabled>false</CompressionEnabled>

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Microsoft.AspNetCore.Http.Connections;
 using PresenceTracker.EndToEndTests.Clients;
 

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.EndToEndTests.Deployments;

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Net.Sockets;
 using PresenceTracker.Simulator.Histories;
 using PresenceTracker.Simulator.Workloads;

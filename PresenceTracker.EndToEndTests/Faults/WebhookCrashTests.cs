@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using PresenceTracker.Tests.Host;
 
 namespace PresenceTracker.EndToEndTests.Faults;

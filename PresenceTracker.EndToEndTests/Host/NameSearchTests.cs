@@ -1,5 +1,3 @@
-using System.Net.Http.Json;
-
 namespace PresenceTracker.EndToEndTests.Host;
 
 /// <summary>Runs the same searches on a Host with ICU and on one without it.</summary>

@@ -1,5 +1,3 @@
-using System.Net.Http.Json;
-
 namespace PresenceTracker.EndToEndTests.Host;
 
 /// <summary>Unicode collation needs a Host process, because the tests themselves run with invariant globalization.</summary>

@@ -1,5 +1,3 @@
-using System.Net.Http.Json;
-
 namespace PresenceTracker.EndToEndTests.Load;
 
 /// <summary>A cluster of Hosts with many presences.</summary>

@@ -14,9 +14,9 @@ public sealed class DesignTimeTests
         taken.Start();
         using var application = await TemplateApplication.CreateAsync("webapi");
         var store = Path.Combine(application.Folder, "presence.db");
-        application.AddItem("""<PackageReference Update="Microsoft.AspNetCore.OpenApi" Version="10.0.15" />""");
-        application.AddItem("""<PackageReference Include="Microsoft.Extensions.ApiDescription.Server" Version="10.0.15" />""");
-        application.AddItem("""<PackageReference Include="Microsoft.Data.Sqlite" Version="10.0.15" />""");
+        application.AddItem("""<PackageReference Update="Microsoft.AspNetCore.OpenApi" Version="11.0.1" />""");
+        application.AddItem("""<PackageReference Include="Microsoft.Extensions.ApiDescription.Server" Version="11.0.1" />""");
+        application.AddItem("""<PackageReference Include="Microsoft.Data.Sqlite" Version="11.0.1" />""");
         application.AddItem($"""<Reference Include="{Path.Combine(AppContext.BaseDirectory, "PresenceTracker.Sqlite.dll")}" />""");
         application.Paste(
             $$"""

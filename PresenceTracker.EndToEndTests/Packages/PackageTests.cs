@@ -1,6 +1,5 @@
 using System.IO.Compression;
 using System.Net.Http.Headers;
-using System.Net.Http.Json;
 using System.Reflection.Metadata;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
@@ -36,9 +35,9 @@ public sealed class PackageTests(PackageFolder packages)
         foreach (var package in Packages)
         {
             Assert.Empty(
-                new[] { $"lib/net10.0/{package}.dll", $"lib/net10.0/{package}.xml", "README.md" }.Except(FilesIn(package, "nupkg"))
+                new[] { $"lib/net11.0/{package}.dll", $"lib/net11.0/{package}.xml", "README.md" }.Except(FilesIn(package, "nupkg"))
             );
-            Assert.Contains($"lib/net10.0/{package}.pdb", FilesIn(package, "snupkg"));
+            Assert.Contains($"lib/net11.0/{package}.pdb", FilesIn(package, "snupkg"));
             Assert.Empty(DocumentsWithoutSource(package));
             var repository = XDocument
                 .Load(Open(package, "nupkg", $"{package}.nuspec"))
@@ -68,7 +67,7 @@ public sealed class PackageTests(PackageFolder packages)
     public async Task The_Host_has_a_notice_for_each_library_that_it_bundles()
     {
         const string Tool = "PresenceTracker.Host";
-        const string Folder = "tools/net10.0/any/";
+        const string Folder = "tools/net11.0/any/";
         _packed = await packages.PackedAsync();
         var notices = Encoding.UTF8.GetString(Open(Tool, "nupkg", $"{Folder}THIRD-PARTY-NOTICES.txt").ToArray());
 
@@ -109,7 +108,7 @@ public sealed class PackageTests(PackageFolder packages)
     {
         string[] servers = [.. Packages.Where(package => package != "PresenceTracker.SignalR.Client")];
 
-        var output = await (await packages.ProgramsAsync()).FailToRestoreAsync("net9.0", servers);
+        var output = await (await packages.ProgramsAsync()).FailToRestoreAsync("net10.0", servers);
 
         Assert.All(servers, package => Assert.Contains($"error NU1202: Package {package} ", output, StringComparison.Ordinal));
     }
@@ -207,7 +206,7 @@ public sealed class PackageTests(PackageFolder packages)
     /// <returns>The source files that a debugger would have to look for elsewhere.</returns>
     private List<string> DocumentsWithoutSource(string package)
     {
-        using var symbols = MetadataReaderProvider.FromPortablePdbStream(Open(package, "snupkg", $"lib/net10.0/{package}.pdb"));
+        using var symbols = MetadataReaderProvider.FromPortablePdbStream(Open(package, "snupkg", $"lib/net11.0/{package}.pdb"));
         var reader = symbols.GetMetadataReader();
         Assert.NotEmpty(reader.Documents);
         return

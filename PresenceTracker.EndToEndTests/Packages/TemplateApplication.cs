@@ -21,7 +21,7 @@ internal sealed class TemplateApplication : IDisposable
             application.AddItem($"""<Reference Include="{name}" HintPath="{Path.Combine(AppContext.BaseDirectory, name)}.dll" />""");
 
         // Akka.NET needs it, and a plain reference does not copy it.
-        application.AddItem("""<PackageReference Include="System.Configuration.ConfigurationManager" Version="10.0.11" />""");
+        application.AddItem("""<PackageReference Include="System.Configuration.ConfigurationManager" Version="11.0.1" />""");
         return application;
     }
 
@@ -44,7 +44,7 @@ internal sealed class TemplateApplication : IDisposable
         ConsoleProcess.ExecuteAsync("dotnet", "build", Folder, "-nodeReuse:false", "-p:NuGetAudit=false", "-p:RunAnalyzers=false");
 
     public ConsoleProcess Start(params string[] arguments) =>
-        new(Path.Combine(Folder, "bin", "Debug", "net10.0", "Site.dll"), ["--contentRoot", Folder, .. arguments]);
+        new(Path.Combine(Folder, "bin", "Debug", "net11.0", "Site.dll"), ["--contentRoot", Folder, .. arguments]);
 
     public void Dispose() => _folder.Dispose();
 

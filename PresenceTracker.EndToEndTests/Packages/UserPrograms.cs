@@ -83,7 +83,7 @@ internal sealed partial class UserPrograms
 
     /// <param name="program">The path of its project's folder.</param>
     public ConsoleProcess Start(string program, params string[] arguments) =>
-        new(Path.Combine(_folder, program, "bin", "Debug", "net10.0", $"{Path.GetFileName(program)}.dll"), arguments);
+        new(Path.Combine(_folder, program, "bin", "Debug", "net11.0", $"{Path.GetFileName(program)}.dll"), arguments);
 
     /// <summary>Starts a web program with the settings of <c>dotnet run</c>, and waits until it accepts clients.</summary>
     /// <returns>The process, its URL and its node address.</returns>
@@ -281,7 +281,7 @@ internal sealed partial class UserPrograms
             <Project Sdk="{(template == "web" ? "Microsoft.NET.Sdk.Web" : "Microsoft.NET.Sdk")}">
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <Nullable>enable</Nullable>
               </PropertyGroup>

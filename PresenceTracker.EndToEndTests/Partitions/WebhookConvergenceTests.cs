@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using PresenceTracker.EndToEndTests.Redis;
 using PresenceTracker.Simulator.Reporting;
 using PresenceTracker.Tests.Cluster.Network;

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using PresenceTracker.Tests.Host;
 using PresenceTracker.Tests.SignalR.Backplane;
 using StackExchange.Redis;

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using PresenceTracker.EndToEndTests.Browser;
 using PresenceTracker.EndToEndTests.Redis;
 

@@ -13,7 +13,7 @@ public sealed class TeamChatBuildTests(PackageFolder packages)
         var programs = await UserPrograms.WithPackagesAsync(folder.FullName, await packages.PackedAsync());
         await programs.AddTeamChatAsync();
 
-        var page = Path.Combine(folder.FullName, "Launcher", "bin", "Debug", "net10.0", "wwwroot");
+        var page = Path.Combine(folder.FullName, "Launcher", "bin", "Debug", "net11.0", "wwwroot");
         var files = Directory.GetFiles(page).Select(file => Path.GetFileName(file)).ToHashSet();
         Assert.Superset(new HashSet<string> { "index.html", "main.css", "main.js" }, files);
     }

@@ -1,5 +1,3 @@
-using System.Net.Http.Json;
-
 namespace PresenceTracker.EndToEndTests.Storage;
 
 /// <summary>Host processes that are killed, and whose database stops.</summary>

@@ -19,11 +19,11 @@ internal class ProgramFactAttribute : FactAttribute
     }
 }
 
-/// <summary>A test that needs Node.js 18 or later, with npm.</summary>
+/// <summary>A test that needs Node.js 26 or later, with npm.</summary>
 internal sealed class NodeFactAttribute : ProgramFactAttribute
 {
     public NodeFactAttribute()
-        : base("npm", "nodejs npm") => Skip = Skip is null ? null : $"{Skip} It must be Node.js 18 or later.";
+        : base("npm", "nodejs npm") => Skip = Skip is null ? null : $"{Skip} It must be Node.js 26 or later.";
 }
 
 /// <summary>Detects CI, where a missing program fails a test instead of skipping it.</summary>

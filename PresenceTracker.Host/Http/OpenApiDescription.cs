@@ -14,8 +14,12 @@ internal static class OpenApiDescription
 {
     private const string Bearer = "bearer";
 
-    public static void Configure(OpenApiOptions options) =>
+    public static void Configure(OpenApiOptions options)
+    {
+        // The default is 3.2, which openapi-typescript 7 does not support.
+        options.OpenApiVersion = OpenApiSpecVersion.OpenApi3_1;
         options.AddSchemaTransformer(DescribeSchema).AddOperationTransformer(DescribeOperation).AddDocumentTransformer(DescribeDocument);
+    }
 
     private static Task DescribeDocument(OpenApiDocument document, OpenApiDocumentTransformerContext _1, CancellationToken _2)
     {
@@ -104,7 +108,7 @@ internal static class OpenApiDescription
         // The endpoints accept any content type, but generators work best with exactly one.
         content.Remove("*/*");
         if (content.Remove("application/x-ndjson", out var line))
-            content["application/json"] = new()
+            content["application/json"] = new OpenApiMediaType
             {
                 Schema = new OpenApiSchema { Type = JsonSchemaType.Array, Items = line.Schema },
             };

@@ -132,8 +132,7 @@ public sealed class OneTrackerTests
                 : Task.Run(() => host.StartAsync()).InTime()
         );
 
-        // From .NET 11 on, the container can detect the cycle first.
-        Assert.Matches(@"Resolve it in WithActors\(\.\.\.\)|circular dependency", rejected.Message);
+        Assert.Contains("circular dependency", rejected.Message, StringComparison.Ordinal);
     }
 
     [Theory]

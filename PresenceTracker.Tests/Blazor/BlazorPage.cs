@@ -38,7 +38,7 @@ internal sealed class BlazorPage : IAsyncDisposable
         return services.BuildServiceProvider();
     }
 
-    /// <summary>Does what a circuit does when it starts or reconnects, and on .NET 11 when it refreshes its authentication.</summary>
+    /// <summary>Does what a circuit does when it starts or reconnects, and when it refreshes its authentication.</summary>
     public void SetUser(string? userId, params Claim[] claims)
     {
         var user = userId is null ? new ClaimsIdentity() : new([new Claim(ClaimTypes.NameIdentifier, userId), .. claims], "test");

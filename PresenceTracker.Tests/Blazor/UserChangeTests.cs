@@ -7,7 +7,7 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.Blazor;
 
-/// <summary>An open page gets another user, as when .NET 11 refreshes a circuit's authentication after a sign-in in another tab.</summary>
+/// <summary>An open page gets another user, as when Blazor refreshes a circuit's authentication after a sign-in in another tab.</summary>
 public sealed class UserChangeTests : WebServerTest
 {
     private const string Outsider = "eve";

@@ -61,7 +61,7 @@ public sealed class ManualContentTests
         Assert.Empty(
             Find(
                 Manual.Pages,
-                @"packages? `?Microsoft\.AspNetCore(?>[\w.]+)(?! --version ""10\.\*"")|`Microsoft\.AspNetCore[\w.]+` package"
+                @"packages? `?Microsoft\.AspNetCore(?>[\w.]+)(?! --version ""11\.\*"")|`Microsoft\.AspNetCore[\w.]+` package"
             )
         );
 

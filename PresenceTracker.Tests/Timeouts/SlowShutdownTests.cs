@@ -130,7 +130,7 @@ public sealed class SlowShutdownTests : VirtualHostsTest
         await Time.AdvanceAsync(Seconds(20));
         await Time.RunAsync(host.StopAsync());
 
-        var heartbeat = (long)store.Invocations.Last(call => call.Method.Name == nameof(ITrackerStore.MergeLastSeenAsync)).Arguments[1];
+        var heartbeat = (long)store.Invocations.Last(call => call.Method.Name == nameof(ITrackerStore.MergeLastSeenAsync)).Arguments[1]!;
         Assert.InRange(TimeSpan.FromTicks(heartbeat - began.UtcTicks), Seconds(0), Seconds(1.1));
     }
 

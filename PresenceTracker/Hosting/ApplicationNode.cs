@@ -18,9 +18,6 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
     // The actor systems that must not start a tracker, because their application already has a separate one.
     private static readonly ConditionalWeakTable<ActorSystem, object> WithoutTracker = [];
 
-    // Needs no lock, because the container runs the factory of a singleton under its own.
-    private bool _isResolvingSystem;
-
     /// <exception cref="PresenceConfigurationException">
     /// The configuration is invalid, or options are set although the tracker runs in the application's actor system.
     /// </exception>
@@ -28,7 +25,7 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
     public PresenceNode Start(IServiceProvider services)
     {
         var options = services.GetRequiredService<IOptions<PresenceTrackerOptions>>().Value;
-        if (ResolveSystem(services) is { } system)
+        if (services.GetService<ActorSystem>() is { } system)
         {
             // Mark the system before checking it. If a tracker starts there concurrently, at least one side detects the other.
             WithoutTracker.AddOrUpdate(system, system.Name);
@@ -127,28 +124,6 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
     private bool ProvidesTrackerService() =>
         registered.Last(service => service.ServiceType == typeof(Tracker) && !service.IsKeyedService).ImplementationFactory?.Method.Module
         == typeof(ApplicationNode).Module;
-
-    // The container of .NET 10 does not detect a cycle through factories, and would hang.
-    private ActorSystem? ResolveSystem(IServiceProvider services)
-    {
-        if (_isResolvingSystem)
-        {
-            throw new InvalidOperationException(
-                $"The AddAkka(...) callback resolves {nameof(Tracker)}, or a service that needs it, before the actor system exists. "
-                    + "Resolve it in WithActors(...) instead, which runs later."
-            );
-        }
-
-        _isResolvingSystem = true;
-        try
-        {
-            return services.GetService<ActorSystem>();
-        }
-        finally
-        {
-            _isResolvingSystem = false;
-        }
-    }
 
     // The options only apply to an actor system that we create. Reject them instead of silently ignoring them.
     private static void CheckNoOptionsSet(PresenceTrackerOptions options, ActorSystem system)

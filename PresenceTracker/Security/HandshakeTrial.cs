@@ -17,8 +17,8 @@ namespace PresenceTracker.Security;
 /// <param name="system">The start of a node's Akka.NET address: <c>protocol://system@</c>.</param>
 internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, TimeProvider time, ILogger log)
 {
-    // A .NET 10 peer rejects our certificate only after the handshake has completed on this side, by closing the connection. A peer that
-    // accepts it sends nothing, so we can only wait.
+    // A peer on .NET 10, as 0.13 can be, rejects our certificate only after the handshake has completed on this side, by closing the
+    // connection. A peer that accepts it sends nothing, so we can only wait.
     private static readonly TimeSpan RejectionTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly LogThrottle _logThrottle = new(time);

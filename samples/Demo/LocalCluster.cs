@@ -46,7 +46,7 @@ internal sealed class LocalCluster(int firstHttpPort, int firstNodePort) : IDisp
             var url = $"http://127.0.0.1:{firstHttpPort + index}";
             string[] addresses = ["--urls", url, "--node-port", $"{firstNodePort + index}", "--seeds", seeds];
             string[] settings = ["--config", "config/demo.conf", "--store", "none"];
-            _nodes.Add(new Node(url, StartDotnet([$"{Project}/bin/Debug/net10.0/{Project}.dll", .. addresses, .. settings])));
+            _nodes.Add(new Node(url, StartDotnet([$"{Project}/bin/Debug/net11.0/{Project}.dll", .. addresses, .. settings])));
         }
 
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(5) };

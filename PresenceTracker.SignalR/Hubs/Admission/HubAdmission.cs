@@ -97,9 +97,9 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
     private static RequestDelegate WithGuards(Endpoint endpoint, RequestDelegate next) =>
         EndpointGuard.AllOf(endpoint).Aggregate(next, (rest, guard) => guard.Wrap(rest));
 
-    // That endpoint serves only open connections. It is recognized by name, because .NET 10 lacks the type.
+    // That endpoint serves only open connections.
     private static bool IsAuthenticationRefresh(Endpoint endpoint) =>
-        endpoint.Metadata.Any(item => item.GetType().FullName == "Microsoft.AspNetCore.Http.Connections.AuthenticationRefreshMetadata");
+        endpoint.Metadata.GetMetadata<AuthenticationRefreshMetadata>() is not null;
 
     private bool IsReplaced(Endpoint endpoint) => UsesAzure ? AzureSignalRGuards.IsNegotiate(endpoint) : HubOf(endpoint) is not null;
 

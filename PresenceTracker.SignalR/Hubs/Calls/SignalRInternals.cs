@@ -10,10 +10,7 @@ namespace PresenceTracker.SignalR.Hubs.Calls;
 /// <see cref="PresenceHub"/> needs them, so <see cref="Check"/> runs when one is mapped.
 /// </summary>
 /// <param name="Filters">The filters of a hub. A rule for a basic method must also guard the methods that give the same access.</param>
-/// <param name="User">
-/// The field behind <c>Context.User</c>, which must have the claims of the latest token. It is in the connection in .NET 10, and in the
-/// call's context in .NET 11.
-/// </param>
+/// <param name="User">The field behind <c>Context.User</c>, which must have the claims of the latest token.</param>
 /// <param name="FilterType">The type of a filter that was added by type. It shows whether the filter intercepts calls.</param>
 internal sealed partial record SignalRInternals(PropertyInfo? Filters, FieldInfo? User, FieldInfo? FilterType)
 {
@@ -22,7 +19,7 @@ internal sealed partial record SignalRInternals(PropertyInfo? Filters, FieldInfo
     public static SignalRInternals Current { get; } =
         new(
             typeof(HubOptions).GetProperty("HubFilters", Private),
-            typeof(HubConnectionContext).GetField("_user", Private) ?? FindField("DefaultHubCallerContext", "_user"),
+            FindField("DefaultHubCallerContext", "_user"),
             FindField("HubFilterFactory", "_filterType")
         );
 
@@ -49,10 +46,10 @@ internal sealed partial record SignalRInternals(PropertyInfo? Filters, FieldInfo
     public IEnumerable<IHubFilter> FiltersOf(HubOptions options) => (IEnumerable<IHubFilter>?)Filters!.GetValue(options) ?? [];
 
     // A filter could replace the whole context instead, but SignalR then fails to find a method that has a HubMethodName attribute.
-    public bool TrySetUser(HubConnectionContext connection, HubCallerContext call, ClaimsPrincipal user)
+    public bool TrySetUser(HubCallerContext call, ClaimsPrincipal user)
     {
-        if (CanSetUser && Array.Find<object>([connection, call], User!.DeclaringType!.IsInstanceOfType) is { } owner)
-            User.SetValue(owner, user);
+        if (CanSetUser && User!.DeclaringType!.IsInstanceOfType(call))
+            User.SetValue(call, user);
 
         // A later SignalR could keep the field, but read the user elsewhere.
         return call.User == user;

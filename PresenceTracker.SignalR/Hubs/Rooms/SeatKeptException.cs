@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Hubs.Rooms;
 
-/// <summary>The admission rule has closed the room to any entry, but the caller is still listed and can enter with the listed meta.</summary>
+/// <summary>The admission rule rejects any entry, but the caller is still listed and can enter with the listed meta.</summary>
 internal sealed class SeatKeptException : PresenceException
 {
     public SeatKeptException(Refusal refusal, Meta listed)

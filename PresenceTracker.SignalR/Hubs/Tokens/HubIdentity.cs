@@ -8,7 +8,7 @@ namespace PresenceTracker.SignalR.Hubs.Tokens;
 
 /// <summary>
 /// The current user of a hub connection. Its claims have three sources: the first HTTP request; a later request (each long poll, stateful
-/// reconnect or .NET 11 authentication refresh brings a principal); and a renewal, which is a token sent in a hub call. A request may still
+/// reconnect or an authentication refresh brings a principal); and a renewal, which is a token sent in a hub call. A request may still
 /// carry an old token, so it overrides a renewal only if its token expires after all that the connection had by then. Claims of a different
 /// user are never used, and close the session: SignalR sets the user id once, at connect, and bans apply to that id.
 /// </summary>
@@ -104,7 +104,7 @@ internal sealed class HubIdentity
                 return;
 
             var issued = SnapshotOf(latest);
-            if (internals.TrySetUser(_client.Connection, call, latest))
+            if (internals.TrySetUser(call, latest))
             {
                 _issued = issued;
                 return;

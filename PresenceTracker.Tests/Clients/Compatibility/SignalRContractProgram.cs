@@ -2,10 +2,7 @@ using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Tests.Clients.Compatibility;
 
-/// <summary>
-/// The client's side of <see cref="SignalRContractTests"/>. It uses only public API, because this file is also compiled against other
-/// versions of SignalR.
-/// </summary>
+/// <summary>The client's side of <see cref="SignalRContractTests"/>.</summary>
 internal static class SignalRContractProgram
 {
     /// <summary>Connects with a URL, and with its own connection. It never completes if events wait behind its handler.</summary>

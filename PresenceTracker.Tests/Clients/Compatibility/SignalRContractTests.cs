@@ -1,5 +1,7 @@
 using System.Reflection;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.SignalR.Protocol;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -9,9 +11,26 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.Tests.Clients.Compatibility;
 
 /// <summary>What the .NET client expects of SignalR's client, and how it works if a private field is missing.</summary>
-public sealed class SignalRContractTests : SignalRContractTestBase
+public sealed class SignalRContractTests : IAsyncLifetime
 {
     private const BindingFlags Private = BindingFlags.Instance | BindingFlags.NonPublic;
+
+    private ConcurrentQueue<(string Client, string Method, bool HasIdInUrl)> Calls { get; } = [];
+    private WebApplication _server = null!;
+
+    private string Url => $"{_server.Urls.Single()}/hub";
+
+    public Task InitializeAsync()
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
+        builder.Services.AddSingleton(this).AddSignalR();
+        _server = builder.Build();
+        _server.MapHub<RecordingHub>("/hub");
+        return _server.StartAsync();
+    }
+
+    public async Task DisposeAsync() => await _server.DisposeAsync();
 
     [Fact]
     public async Task The_contract_holds_with_the_referenced_version()
@@ -101,4 +120,33 @@ public sealed class SignalRContractTests : SignalRContractTestBase
         new HubConnectionBuilder().WithUrl($"{Url}?client={client}", http =>
             http.AccessTokenProvider = () => Task.FromResult<string?>("token")
         );
+
+    // A client asks for the token's lifetime only if it has found the token callback.
+    private Task AssertRenewedAndIdentifiedAsync(params string[] clients) =>
+        Expect.UntilAsync(
+            () => clients.All(client => Calls.Contains((client, "RenewPresenceToken", true))),
+            "each client to ask for its token's lifetime, on a connection with its ID in the URL"
+        );
+
+    /// <summary>Lists every topic as empty, and sends an event of the application after each join.</summary>
+    private sealed class RecordingHub(SignalRContractTests test) : Hub
+    {
+        public async Task Join(string topic, string _1, JsonElement _2)
+        {
+            await Watch(topic);
+            await Clients.Caller.SendAsync("invited");
+        }
+
+        public Task Watch(string topic) => Clients.Caller.SendAsync("presence_state", topic, new JsonObject());
+
+        public void RenewPresenceToken(string? _) => Record(nameof(RenewPresenceToken));
+
+        public void IdentifyPresenceClient(string _) => Record(nameof(IdentifyPresenceClient));
+
+        private void Record(string method)
+        {
+            var query = Context.GetHttpContext()!.Request.Query;
+            test.Calls.Enqueue(($"{query["client"]}", method, query.ContainsKey("presence_client")));
+        }
+    }
 }

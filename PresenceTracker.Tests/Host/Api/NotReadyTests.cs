@@ -1,5 +1,3 @@
-using System.Net.Http.Json;
-
 namespace PresenceTracker.Tests.Host.Api;
 
 /// <summary>How a node responds before it has synchronized with its seed. The seed is suspended until each test resumes it.</summary>

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Microsoft.AspNetCore.Routing;
 using PresenceTracker.Host;
 using PresenceTracker.Host.Settings;

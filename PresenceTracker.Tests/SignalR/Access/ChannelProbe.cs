@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Net.WebSockets;
 
 namespace PresenceTracker.Tests.SignalR.Access;

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Text.RegularExpressions;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.Tests.Blazor;

@@ -62,7 +62,7 @@ public sealed class NewTokenTests : WebServerTest
         Assert.Matches("\"phx_close\".*\"Banned\"", await client.ReadAsync());
     }
 
-    /// <summary>The authentication refresh of .NET 11 replaces the principal of the connection, as the hub of this test does.</summary>
+    /// <summary>An authentication refresh replaces the principal of the connection, as the hub of this test does.</summary>
     [Fact]
     public async Task A_hub_connection_is_authorized_with_its_current_principal()
     {
@@ -198,9 +198,8 @@ public sealed class NewTokenTests : WebServerTest
         for (var n = 0; n < 3; n++)
             Assert.NotNull(await Record.ExceptionAsync(() => client.InvokeAsync("List", Staff).InTime()));
 
-        // From .NET 11 on, SignalR itself rejects the request.
-        var reason = Environment.Version.Major >= 11 ? "403 (Forbidden)" : "user has changed";
-        Assert.Contains(reason, (await closed.Task.InTime())!.Message, StringComparison.Ordinal);
+        // SignalR itself rejects the request.
+        Assert.Contains("403 (Forbidden)", (await closed.Task.InTime())!.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -41,13 +41,15 @@ public sealed class HubSectionTests
     [InlineData("TopicsMax=many", "Presence:Hub:TopicsMax")]
     [InlineData("TopicsMax=0", "TopicsMax must be at least 1")]
     [InlineData("TopicMax=1", "did you mean Presence:Hub:TopicsMax?")]
-    public void An_invalid_value_or_an_unknown_key_stops_startup(string setting, string expected)
+    public async Task An_invalid_value_or_an_unknown_key_stops_startup(string setting, string expected)
     {
         var builder = NewBuilder(setting);
         builder.Services.AddSignalR().AddPresenceBackplane();
         using var host = builder.Build();
 
-        var invalid = Assert.Throws<OptionsValidationException>(host.Services.GetRequiredService<IStartupValidator>().Validate);
+        var invalid = await Assert.ThrowsAsync<OptionsValidationException>(() =>
+            host.Services.GetRequiredService<IAsyncStartupValidator>().ValidateAsync()
+        );
 
         Assert.Contains(expected, invalid.Message, StringComparison.Ordinal);
     }

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Errors;
 

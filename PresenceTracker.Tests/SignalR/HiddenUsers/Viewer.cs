@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Net.ServerSentEvents;
 using System.Net.WebSockets;
 using PresenceTracker.Tests.Blazor;

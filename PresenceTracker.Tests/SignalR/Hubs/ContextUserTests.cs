@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Security.Claims;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections.Features;
@@ -15,11 +14,6 @@ namespace PresenceTracker.Tests.SignalR.Hubs;
 /// <summary>No hub call runs with the claims of an outdated token, with or without SignalR's private field for the user.</summary>
 public sealed class ContextUserTests : WebServerTest
 {
-    // .NET 10 has no such option.
-    private static readonly PropertyInfo? EnableRefresh = typeof(HttpConnectionDispatcherOptions).GetProperty(
-        "EnableAuthenticationRefresh"
-    );
-
     private readonly ConcurrentQueue<(string? Role, HubCallerContext Context)> _calls = [];
     private readonly RecordingLoggerProvider _log = new("Microsoft.AspNetCore.SignalR");
     private volatile string _token = Token("staff", hours: 1);
@@ -89,28 +83,27 @@ public sealed class ContextUserTests : WebServerTest
     }
 
     [Fact]
-    public async Task An_authentication_refresh_applies_if_SignalR_has_it_and_its_token_is_the_newest_also_during_a_drain()
+    public async Task An_authentication_refresh_applies_if_its_token_is_the_newest_also_during_a_drain()
     {
         var connection = await BuildAsync(hasField: true, HttpTransportType.WebSockets);
         await connection.StartAsync().InTime();
         await connection.InvokeAsync("RenewPresenceToken", Token("guest", hours: 3)).InTime();
         Assert.Equal("guest", await ListAsync(connection));
         var connectionToken = $"{_calls.Single().Context.GetHttpContext()!.Request.Query["id"]}";
-        var hasRefresh = Environment.Version.Major >= 11;
 
         await RefreshAsync(Token("staff", hours: 2));
         Assert.Equal("guest", await ListAsync(connection));
 
         _app.Services.GetRequiredService<ConnectionGate>().StopAdmitting();
         await RefreshAsync(Token("admin", hours: 4));
-        Assert.Equal(hasRefresh ? "admin" : "guest", await ListAsync(connection));
+        Assert.Equal("admin", await ListAsync(connection));
 
         async Task RefreshAsync(string token)
         {
             using var request = new HttpRequestMessage(HttpMethod.Post, $"/refreshing/refresh?access_token={token}");
             request.Headers.Add("X-SignalR-Connection-Token", connectionToken);
             using var response = await _app.Http.SendAsync(request);
-            Assert.Equal(hasRefresh ? HttpStatusCode.OK : HttpStatusCode.NotFound, response.StatusCode);
+            Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         }
     }
 
@@ -143,7 +136,7 @@ public sealed class ContextUserTests : WebServerTest
         var context = _calls.Single().Context;
 
         // A refresh replaces both of SignalR's copies of the user.
-        Assert.True(SignalRInternals.Current.TrySetUser(ConnectionCalls.Of(context).Client.Connection, context, ReceiveRequestAs("guest")));
+        Assert.True(SignalRInternals.Current.TrySetUser(context, ReceiveRequestAs("guest")));
         await ListAsync(connection);
         _calls.Last().Context.User!.Identities.First().AddClaim(new Claim("muted", "true"));
         ReceiveRequestAs("guest");
@@ -188,7 +181,7 @@ public sealed class ContextUserTests : WebServerTest
                     if (!hasField)
                         services.AddSingleton(SignalRInternals.Current with { User = null });
                 },
-                map: app => app.MapPresenceHub("/refreshing", options => EnableRefresh?.SetValue(options, true)),
+                map: app => app.MapPresenceHub("/refreshing", options => options.EnableAuthenticationRefresh = true),
                 configure: configure ?? (options => options.RenewTokensInPlace = true)
             )
         );

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using PresenceTracker.SignalR.Http;
 
 namespace PresenceTracker.Tests.SignalR.Hubs;

@@ -41,7 +41,7 @@ public sealed class SignalRInternalsTests : IDisposable
         var call = (HubCallerContext)context.GetValue(connection)!;
         Assert.Same(first, call.User);
 
-        Assert.True(Current.TrySetUser(connection, call, renewed));
+        Assert.True(Current.TrySetUser(call, renewed));
 
         Assert.Same(renewed, call.User);
         Assert.Same(renewed, connection.User);

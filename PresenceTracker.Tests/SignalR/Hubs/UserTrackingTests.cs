@@ -249,7 +249,7 @@ public sealed class UserTrackingTests : WebServerTest
     }
 
     [Fact]
-    public void A_reserved_topic_is_rejected_and_the_options_of_the_hub_are_kept()
+    public async Task A_reserved_topic_is_rejected_and_the_options_of_the_hub_are_kept()
     {
         var services = new ServiceCollection().AddLogging();
         services
@@ -259,7 +259,9 @@ public sealed class UserTrackingTests : WebServerTest
         using var provider = services.BuildServiceProvider();
 
         Assert.Equal(7, provider.GetRequiredService<IOptions<HubOptions<UsersHub>>>().Value.MaximumReceiveMessageSize);
-        var invalid = Assert.Throws<OptionsValidationException>(provider.GetRequiredService<IStartupValidator>().Validate);
+        var invalid = await Assert.ThrowsAsync<OptionsValidationException>(() =>
+            provider.GetRequiredService<IAsyncStartupValidator>().ValidateAsync()
+        );
         Assert.Contains("AddPresence<UsersHub> is empty or reserved", invalid.Message, StringComparison.Ordinal);
     }
 

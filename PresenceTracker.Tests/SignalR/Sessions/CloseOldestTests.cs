@@ -204,13 +204,15 @@ public sealed class CloseOldestTests : WebServerTest
     }
 
     [Fact]
-    public void The_policy_without_a_limit_is_rejected()
+    public async Task The_policy_without_a_limit_is_rejected()
     {
         var services = new ServiceCollection();
         services.AddSignalR().AddPresence(options => options.ConnectionsPerKeyPolicy = ConnectionsPerKeyPolicy.CloseOldest);
         using var provider = services.BuildServiceProvider();
 
-        var error = Assert.Throws<OptionsValidationException>(provider.GetRequiredService<IStartupValidator>().Validate);
+        var error = await Assert.ThrowsAsync<OptionsValidationException>(() =>
+            provider.GetRequiredService<IAsyncStartupValidator>().ValidateAsync()
+        );
 
         Assert.Equal("ConnectionsPerKeyMax must be at least 1 when ConnectionsPerKeyPolicy is CloseOldest, but is not set", error.Message);
     }

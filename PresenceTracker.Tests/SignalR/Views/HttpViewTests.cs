@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Microsoft.Extensions.Configuration;
 
 namespace PresenceTracker.Tests.SignalR.Views;

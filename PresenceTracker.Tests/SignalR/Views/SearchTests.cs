@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using PresenceTracker.Views;
 using PresenceTracker.Views.Search;
 

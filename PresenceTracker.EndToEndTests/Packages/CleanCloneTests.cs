@@ -1,11 +1,9 @@
-using System.Runtime.InteropServices;
-using PresenceTracker.EndToEndTests.Packages;
 using PresenceTracker.Tests.Docs;
 
-namespace PresenceTracker.EndToEndTests.Runtimes;
+namespace PresenceTracker.EndToEndTests.Packages;
 
-/// <summary>Runs the README's commands with the installed SDK, and their programs on its runtime and on the newest one.</summary>
-public sealed class CleanCloneTests(NewestRuntime runtime) : IClassFixture<NewestRuntime>, IDisposable
+/// <summary>Runs the README's commands in a new clone of the repository.</summary>
+public sealed class CleanCloneTests : IDisposable
 {
     private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(10);
 
@@ -19,7 +17,7 @@ public sealed class CleanCloneTests(NewestRuntime runtime) : IClassFixture<Newes
     }
 
     [Fact]
-    public async Task The_server_the_quick_start_and_the_tool_run_on_both_runtimes()
+    public async Task The_server_the_quick_start_and_the_tool_run()
     {
         await ConsoleProcess.ExecuteAsync("git", "clone", "--quiet", Repository.Root, Path.Combine(_folder.FullName, "presence-tracker"));
         await UserPrograms.IsolatePackagesAsync(_folder.FullName, source: null);
@@ -29,15 +27,9 @@ public sealed class CleanCloneTests(NewestRuntime runtime) : IClassFixture<Newes
         foreach (var (file, text) in ManualProgram.All.Single(program => program.Name == "Hello").Files)
             _folder.Write($"Hello/{file}", text);
 
-        foreach (var root in (string[])[Path.GetFullPath($"{RuntimeEnvironment.GetRuntimeDirectory()}../../.."), runtime.Root])
-        {
-            await ServeAsync(root, $"cd presence-tracker\n{Block("--project PresenceTracker.Host")}", "serves http", UseServerAsync);
-            await ServeAsync(root, "tools/presence-tracker", "serves http", UseServerAsync);
-
-            // The template targets the SDK's own runtime, so only this program needs the variable.
-            var hello = $"DOTNET_ROLL_FORWARD=Major {Block("--project Hello").Split(" --urls")[0]}";
-            await ServeAsync(root, hello, "Application started", UseQuickStartAsync);
-        }
+        await ServeAsync($"cd presence-tracker\n{Block("--project PresenceTracker.Host")}", "serves http", UseServerAsync);
+        await ServeAsync("tools/presence-tracker", "serves http", UseServerAsync);
+        await ServeAsync(Block("--project Hello").Split(" --urls")[0], "Application started", UseQuickStartAsync);
     }
 
     private static string Block(string part) =>
@@ -69,18 +61,14 @@ public sealed class CleanCloneTests(NewestRuntime runtime) : IClassFixture<Newes
         await JoinAsync(url);
     }
 
-    private async Task ServeAsync(string root, string command, string ready, Func<string, Task> use)
+    private async Task ServeAsync(string command, string ready, Func<string, Task> use)
     {
         var url = $"http://127.0.0.1:{FreePorts.Take()}";
-        var variable = $"DOTNET_ROOT_{RuntimeInformation.ProcessArchitecture}".ToUpperInvariant();
-        await using var shell = new ConsoleProcess("setsid", Shell($"export {variable}='{root}'\n{command} --urls {url}"));
+        await using var shell = new ConsoleProcess("setsid", Shell($"{command} --urls {url}"));
         try
         {
             await shell.PrintsAsync(ready, BuildTimeout);
             await use(url);
-
-            // The program is the newest process of the shell's group.
-            Assert.Contains($"{root}/shared/", await RunAsync($"grep libcoreclr /proc/$(pgrep -n -g {shell.ProcessId})/maps"));
         }
         finally
         {

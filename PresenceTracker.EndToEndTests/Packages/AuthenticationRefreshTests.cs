@@ -1,15 +1,12 @@
 using Microsoft.Playwright;
 using PresenceTracker.EndToEndTests.Browser;
-using PresenceTracker.EndToEndTests.Packages;
 using static Microsoft.Playwright.Assertions;
 
-namespace PresenceTracker.EndToEndTests.Runtimes;
+namespace PresenceTracker.EndToEndTests.Packages;
 
-/// <summary>A Blazor application from the packages, on two servers with the newest runtime and its browser script.</summary>
+/// <summary>A Blazor application from the packages, on two servers.</summary>
 [Collection(UserProgramCollection.Name)]
-public sealed class AuthenticationRefreshTests(NewestRuntime runtime, PackageFolder packages, Chromium chromium)
-    : IClassFixture<NewestRuntime>,
-        IClassFixture<Chromium>
+public sealed class AuthenticationRefreshTests(PackageFolder packages, Chromium chromium) : IClassFixture<Chromium>
 {
     private const string Server = """
         using System.Security.Claims;
@@ -22,7 +19,6 @@ public sealed class AuthenticationRefreshTests(NewestRuntime runtime, PackageFol
         var app = builder.Build();
         app.UseAntiforgery();
         app.MapStaticAssets();
-        app.MapGet("/newest.js", () => Results.File(app.Configuration["Script"]!, "text/javascript"));
         app.MapGet("/login/{name}", (HttpContext http, string name) =>
             http.SignInAsync(new(new ClaimsIdentity([new Claim(ClaimTypes.NameIdentifier, name)], "login"))));
         app.MapRazorComponents<Online.App>().AddInteractiveServerRenderMode();
@@ -35,7 +31,7 @@ public sealed class AuthenticationRefreshTests(NewestRuntime runtime, PackageFol
         <!DOCTYPE html>
         <html><body>
         <Room @rendermode="Microsoft.AspNetCore.Components.Web.RenderMode.InteractiveServer" />
-        <script src="@Script" autostart="false"></script>
+        <script src="_framework/blazor.web.js" autostart="false"></script>
         <script>
           Blazor.start({ circuit: { configureSignalR: builder => {
             const build = builder.build.bind(builder);
@@ -43,7 +39,6 @@ public sealed class AuthenticationRefreshTests(NewestRuntime runtime, PackageFol
           } } });
         </script>
         </body></html>
-        @code { [SupplyParameterFromQuery] private string? Script { get; set; } }
         """;
 
     private const string Room = """
@@ -73,10 +68,8 @@ public sealed class AuthenticationRefreshTests(NewestRuntime runtime, PackageFol
         await using var first = Start(seed);
         var url = await UrlOfAsync(first);
         await using var second = Start(FreePorts.Take());
-        var page = await OpenAsync(url, "ann", "newest.js");
-
-        // An application that only rolls forward keeps the script of its own target framework.
-        var witness = await OpenAsync(await UrlOfAsync(second), "zoe", "_framework/blazor.web.js");
+        var page = await OpenAsync(url, "ann");
+        var witness = await OpenAsync(await UrlOfAsync(second), "zoe");
         await Expect(witness.Locator("#users")).ToHaveTextAsync("ann,zoe");
 
         await (await page.Context.NewPageAsync()).GotoAsync($"{url}/login/bob");
@@ -91,16 +84,12 @@ public sealed class AuthenticationRefreshTests(NewestRuntime runtime, PackageFol
         await Expect(page.Locator(".presence-removed")).ToHaveCountAsync(0);
 
         ConsoleProcess Start(int nodePort) =>
-            new(
-                runtime.Dotnet,
-                "--roll-forward",
-                "Major",
-                $"{folder.FullName}/Online/bin/Debug/net10.0/Online.dll",
+            programs.Start(
+                "Online",
                 "--urls=http://127.0.0.1:0",
                 "--environment=Development",
                 "--Logging:LogLevel:Microsoft.AspNetCore=Warning",
                 $"--contentRoot={folder.FullName}/Online",
-                $"--Script={runtime.Root}/blazor.web.js",
                 $"--Presence:NodePort={nodePort}",
                 $"--Presence:Seeds:0=127.0.0.1:{seed}"
             );
@@ -109,11 +98,11 @@ public sealed class AuthenticationRefreshTests(NewestRuntime runtime, PackageFol
     private static async Task<string> UrlOfAsync(ConsoleProcess server) =>
         (await server.PrintsAsync(@"Now listening on: (\S+)")).Groups[1].Value;
 
-    private async Task<IPage> OpenAsync(string url, string user, string script)
+    private async Task<IPage> OpenAsync(string url, string user)
     {
         var page = await chromium.NewPageAsync();
         await page.GotoAsync($"{url}/login/{user}");
-        await page.GotoAsync($"{url}/?script={script}");
+        await page.GotoAsync(url);
         return page;
     }
 }
