@@ -34,11 +34,8 @@ type AvatarsProps = TopicProps & {
     overflow?: "list" | "count" | undefined;
 };
 declare module "react" {
-    interface HTMLAttributes<T> {
-    }
-    interface RefAttributes<T> {
-    }
-    type PresenceElementProps<T> = HTMLAttributes<T> & RefAttributes<T>;
+    /** @ts-ignore A project without React cannot resolve the imports. */
+    type PresenceElementProps<T> = import("react").HTMLAttributes<T> & import("react").RefAttributes<T>;
     namespace JSX {
         interface IntrinsicElements {
             "presence-avatars": PresenceElementProps<PresenceAvatarsElement> & AvatarsProps;

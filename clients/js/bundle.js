@@ -2,12 +2,11 @@
 // node bundle.js [REPOSITORY_ROOT]
 
 import { cp, mkdir, readFile, rm, writeFile } from "node:fs/promises";
-import { dirname, join, posix, relative, sep } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join, posix, relative, sep } from "node:path";
 import { build } from "esbuild";
 import { createEditorData } from "./editor-data.js";
 
-const here = dirname(fileURLToPath(import.meta.url));
+const here = import.meta.dirname;
 const root = process.argv[2] ?? join(here, "../..");
 const wwwroot = join(root, "PresenceTracker.SignalR/wwwroot");
 const [scripts, types] = [join(wwwroot, "presence-tracker-client"), join(root, "clients/js-types")];
@@ -53,11 +52,19 @@ function bundleElementsForPages() {
   const contents = `
     import { HubConnectionBuilder, HttpTransportType, LogLevel } from "@microsoft/signalr";
     export const loadSignalR = async () => ({ HubConnectionBuilder, HttpTransportType, LogLevel });`;
-  const setup = bundler => bundler.onLoad({ filter: /load-signalr\.ts$/ }, () => ({ contents }));
+  const setup = bundler => {
+    bundler.onLoad({ filter: /load-signalr\.ts$/ }, () => ({ contents }));
+
+    // Every connection of this copy of SignalR has LogLevel.None, so esbuild may remove its log calls.
+    bundler.onLoad({ filter: /signalr[\\/]dist[\\/]esm[\\/]/ }, async ({ path }) =>
+      ({ contents: (await readFile(path, "utf8")).replaceAll("this._logger.log(", "/* @__PURE__ */ $&") }));
+  };
 
   // SignalR uses XMLHttpRequest only without fetch, which every browser with modules has.
   const define = { require: "undefined", XMLHttpRequest: "undefined" };
-  const options = { packages: "bundle", minify: true, define, plugins: [{ name: "bundled-signalr", setup }] };
+
+  // Shortens the names of SignalR's private members, as its own browser build does. The client never accesses them by name.
+  const options = { packages: "bundle", minify: true, mangleProps: /^_[a-z]/, define, plugins: [{ name: "bundled-signalr", setup }] };
   return bundle({ ...options, entryPoints: ["src/elements/script-tag.ts"], banner: { js: notice } });
 }
 

@@ -50,10 +50,9 @@ type TopicProps = CommonProps & {
 type AvatarsProps = TopicProps & { max?: number | string; "exclude-self"?: boolean; overflow?: "list" | "count" | undefined };
 
 declare module "react" {
-  // These merge with React's own, and let this block compile in a project without React.
-  interface HTMLAttributes<T> {}
-  interface RefAttributes<T> {}
-  type PresenceElementProps<T> = HTMLAttributes<T> & RefAttributes<T>;
+  // TypeScript rejects React's unqualified names here (TS4081). The directive is a doc comment, so that the declarations keep it.
+  /** @ts-ignore A project without React cannot resolve the imports. */
+  type PresenceElementProps<T> = import("react").HTMLAttributes<T> & import("react").RefAttributes<T>;
 
   namespace JSX {
     interface IntrinsicElements {

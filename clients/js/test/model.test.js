@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { histories, History } from "./support/history.js";
 import { ModelServer, useVirtualTime } from "./support/model-server.js";
 
@@ -31,7 +31,7 @@ async function convergence(folder) {
   // In a third of the histories, the client borrows a HubConnection from the application instead of creating one.
   const borrowings = fc.constantFrom(false, false, true);
   const commandLists = histories({ isRealTime: false });
-  return fc.asyncProperty(commandLists, servers, jitters, borrowings, async (commands, server, percentages, isBorrowed) => {
+  return fc.property(commandLists, servers, jitters, borrowings, async (commands, server, percentages, isBorrowed) => {
     const clock = useVirtualTime();
     const original = { random: Math.random, error: console.error };
     const logged = [];
@@ -59,11 +59,19 @@ async function convergence(folder) {
   });
 }
 
+/** Returns the details of a run, instead of throwing if it fails. */
+async function check(property, options) {
+  let details;
+  const recorder = () => ({ onAllRunsComplete: result => void (details = result) });
+  await fc.assert(property, { ...options, noDefaultPlugins: true, plugins: [fc.unbiased(), recorder] });
+  return details;
+}
+
 test("the client converges once the faults stop", async () => {
   const property = await convergence(BUILD);
   const first = Number(process.env.PRESENCE_SEED ?? 1);
   for (let seed = first; seed < first + Number(process.env.PRESENCE_SEEDS ?? 200); seed++) {
-    const { failed, counterexample, errorInstance } = await fc.check(property, { seed, numRuns: 1, unbiased: true });
+    const { failed, counterexample, errorInstance } = await check(property, { seed, numRuns: 1 });
     assert.ok(!failed, `${errorInstance?.stack}\n${JSON.stringify(counterexample)}\nReplay with PRESENCE_SEED=${seed} npm test`);
   }
 });
@@ -105,7 +113,7 @@ for (const { name, file, replace, symptom } of PLANTED_BUGS) {
     await writeFile(join(folder, file), source.replace(...replace));
     await writeFile(join(folder, "package.json"), '{ "type": "module" }');
 
-    const result = await fc.check(await convergence(folder), { seed: 1, numRuns: 1000, unbiased: true, endOnFailure: true });
+    const result = await check(await convergence(folder), { seed: 1, numRuns: 1000, endOnFailure: true });
 
     assert.match(String(result.errorInstance), symptom);
     t.diagnostic(`Found after ${result.numRuns} histories.`);

@@ -13,9 +13,9 @@ import { setUp } from "./support/scenario.js";
 const require = createRequire(import.meta.url);
 
 /** Runs the script as a page would, without the globals of Node.js. */
-function loadBrowserBuild(alias) {
+function loadBrowserBuild(name) {
   const window = { document: new EventTarget() };
-  const script = readFileSync(require.resolve(`${alias}/dist/browser/signalr.min.js`), "utf8");
+  const script = readFileSync(require.resolve(`${name}/dist/browser/signalr.min.js`), "utf8");
   new Function("window", "self", "process", script)(window, window);
   return window.signalR;
 }
@@ -49,17 +49,17 @@ test("the oldest version under test is the oldest in the peer range", () => {
 });
 
 test("a connection whose options are not recognized still works, with a warning", async t => {
-  const ann = setUpConnection(t, require("signalr-newest"), "WebSockets");
+  const ann = setUpConnection(t, require("@microsoft/signalr"), "WebSockets");
   delete ann.hub.connection._options.logMessageContent;
   await ann.start();
   assert.equal(ann.room.status, "active");
   assert.match(console.warn.mock.calls[0].arguments[0], /This version of SignalR is not supported/);
 });
 
-for (const alias of ["signalr-oldest", "signalr-newest"]) {
-  const { version } = require(`${alias}/package.json`);
-  const browserBuild = loadBrowserBuild(alias);
-  describe(`SignalR ${version} for Node.js`, () => checkPassedConnection(require(alias)));
+for (const name of ["signalr-oldest", "@microsoft/signalr"]) {
+  const { version } = require(`${name}/package.json`);
+  const browserBuild = loadBrowserBuild(name);
+  describe(`SignalR ${version} for Node.js`, () => checkPassedConnection(require(name)));
   describe(`SignalR ${version} for browsers`, () => {
     checkPassedConnection(browserBuild);
     checkOwnConnection(browserBuild);

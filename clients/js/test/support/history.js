@@ -1,7 +1,7 @@
 // Random histories of public calls and faults, and what must hold once the faults stop.
 
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { HistoryViews } from "./history-views.js";
 import { Network, sleep } from "./network.js";
 

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
 import { HttpTransportType, HubConnectionBuilder, LogLevel } from "@microsoft/signalr";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { snapshotOfView } from "../../dist/store/hook-views.js";
 import { Presence, PresenceClient } from "../../dist/index.js";
 import { PresenceStore } from "../../dist/store/presence-store.js";
@@ -89,7 +89,8 @@ const scenarios = {
   async model() {
     const seed = Number(process.env.PRESENCE_SEED ?? 1);
     console.log(`Replay: PRESENCE_SEED=${seed} dotnet test --filter JavaScriptRecoveryTests.The_client_converges`);
-    await Promise.all(fc.sample(histories({ isRealTime: true }), { seed, numRuns: 12, unbiased: true }).map(async (commands, index) => {
+    const samples = await fc.sample(histories({ isRealTime: true }), { seed, numRuns: 12, plugins: [fc.unbiased()] });
+    await Promise.all(samples.map(async (commands, index) => {
       const prefix = `run${index}-`;
       const world = { server: hostFor(prefix), prefix, wait: sleep, idleMs: 1000, eventually };
       await new History({ Presence, PresenceClient, PresenceStore, snapshotOfView }, world).run(commands).catch(cause => {
