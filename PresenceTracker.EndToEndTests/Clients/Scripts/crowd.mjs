@@ -4,7 +4,6 @@
 import { createInterface } from "node:readline";
 import { HttpTransportType, HubConnectionBuilder, LogLevel } from "@microsoft/signalr";
 import { LongPoll, Presence as PhoenixPresence, Socket } from "phoenix";
-import WebSocket from "ws";
 import { Presence, PresenceClient } from "../../../clients/js/dist/index.js";
 
 const [kind, url, room, count] = process.argv.slice(2);

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { createClient } from "@supabase/supabase-js";
 import { Presence, Socket } from "phoenix";
-import WebSocket from "ws";
 import { finish, hosts, step, until } from "./steps.mjs";
 
 const names = Object.getOwnPropertyNames(Object.prototype).filter(name => name !== "__proto__");
@@ -24,6 +23,7 @@ for (const topic of ["room:names", "realtime:names"]) {
   assert.ok(answer.ok, await answer.text());
 }
 
+// phoenix.js 1.7 cannot find the global WebSocket outside a browser, so it needs the transport option.
 for (const name of ["phoenix-1.7", "phoenix"]) {
   await step(name, async () => {
     const old = await import(name);
@@ -39,7 +39,7 @@ for (const name of ["phoenix-1.7", "phoenix"]) {
 
 for (const name of ["@supabase/realtime-js", "realtime-js-newer", "@supabase/supabase-js"]) {
   await step(name, async () => {
-    const options = { transport: WebSocket, params: { apikey: "any" } };
+    const options = { params: { apikey: "any" } };
     const client = name === "@supabase/supabase-js"
       ? createClient(hosts[0], "any", { realtime: options }).realtime
       : new (await import(name)).RealtimeClient(`${hosts[0].replace("http", "ws")}/realtime/v1`, options);
@@ -53,7 +53,7 @@ for (const name of ["@supabase/realtime-js", "realtime-js-newer", "@supabase/sup
 await step("who comes and goes under such a name is seen", async () => {
   const { Socket: OldSocket, Presence: OldPresence } = await import("phoenix-1.7");
   const url = `${hosts[0].replace("http", "ws")}/socket`;
-  const [watcher, odd] = [new OldSocket(url, { transport: WebSocket }), new Socket(url, { transport: WebSocket })];
+  const [watcher, odd] = [new OldSocket(url, { transport: WebSocket }), new Socket(url)];
   watcher.connect();
   odd.connect();
   const events = [];

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { RealtimeClient } from "@supabase/realtime-js";
 import { RealtimeClient as SupabaseClient } from "@supabase/supabase-js";
 import { Socket } from "phoenix";
-import WebSocket from "ws";
 import { Presence, PresenceClient } from "../../../clients/js/dist/index.js";
 import { finish, hosts, step, until } from "./steps.mjs";
 
@@ -12,7 +11,7 @@ const socketOf = host => `${host.replace("http", "ws")}/socket`;
 
 // Each function logs in, and returns a function that tells whether the client has left for good. Its socket may reconnect.
 function phoenix(host, topic) {
-  const socket = new Socket(socketOf(host), { transport: WebSocket, reconnectAfterMs: () => 10, rejoinAfterMs: () => 10 });
+  const socket = new Socket(socketOf(host), { reconnectAfterMs: () => 10, rejoinAfterMs: () => 10 });
   socket.connect();
   const channel = socket.channel(topic, { key: "ann", meta: {} });
   let code;
@@ -22,7 +21,7 @@ function phoenix(host, topic) {
 }
 
 function supabase(Client, host, topic) {
-  const client = new Client(socketOf(host), { transport: WebSocket, params: { apikey: "any" }, reconnectAfterMs: () => 10 });
+  const client = new Client(socketOf(host), { params: { apikey: "any" }, reconnectAfterMs: () => 10 });
   const channel = client.channel(topic.replace("realtime:", ""), { config: { presence: { key: "ann" } } });
   let status;
   channel.on("presence", { event: "sync" }, () => {}).subscribe(latest => {

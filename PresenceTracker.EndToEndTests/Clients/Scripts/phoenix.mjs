@@ -3,14 +3,13 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { Presence, Socket } from "phoenix";
-import WebSocket from "ws";
 import { equalLists, finish, hosts, restart, step, until } from "./steps.mjs";
 
 const topic = "room:phoenix.js";
 
 function connect(url, key, meta) {
   const socket = new Socket(`${url.replace("http", "ws")}/socket`, {
-    transport: WebSocket, timeout: 5000, reconnectAfterMs: () => 200, rejoinAfterMs: () => 200,
+    timeout: 5000, reconnectAfterMs: () => 200, rejoinAfterMs: () => 200,
   });
   socket.connect();
   return { socket, ...join(socket, key, meta) };

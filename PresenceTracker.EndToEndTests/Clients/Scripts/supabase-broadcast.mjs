@@ -2,13 +2,12 @@
 // node supabase-broadcast.mjs SERVER MEMBER_TOKEN LISTENER_TOKEN
 import assert from "node:assert/strict";
 import { createClient } from "@supabase/supabase-js";
-import WebSocket from "ws";
 
 const [server, member, listener] = process.argv.slice(2);
 const broadcast = payload => ({ type: "broadcast", event: "said", payload });
 
 async function connect(getToken) {
-  const client = createClient(server, "anon", { accessToken: async () => getToken(), realtime: { transport: WebSocket } });
+  const client = createClient(server, "anon", { accessToken: async () => getToken() });
   await client.realtime.setAuth();
   return client;
 }

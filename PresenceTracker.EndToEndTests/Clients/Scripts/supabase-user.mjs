@@ -1,9 +1,8 @@
 // A user who has signed in, by supabase-js. Arguments: an application, and the token of the user.
 import { createClient } from "@supabase/supabase-js";
-import WebSocket from "ws";
 
 const [server, token] = process.argv.slice(2);
-const client = createClient(server, "anon", { accessToken: async () => token, realtime: { transport: WebSocket } });
+const client = createClient(server, "anon", { accessToken: async () => token });
 await client.realtime.setAuth();
 const channel = client.channel("lobby");
 let tracked;

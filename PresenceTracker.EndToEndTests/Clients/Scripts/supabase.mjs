@@ -1,7 +1,6 @@
 // Two clients of Supabase Realtime on two Hosts: presenceState equals the server's list after each step, and sync, join and leave fire. The
 // third argument is the package.
 import assert from "node:assert/strict";
-import WebSocket from "ws";
 import { equalLists, finish, hosts, restart, step, until } from "./steps.mjs";
 
 const { RealtimeClient } = await import(process.argv[4]);
@@ -11,7 +10,7 @@ function connect(url, key) {
   // The older one joins again each time this is over, whether the join before has been answered or not, and takes only the last answer: it has to
   // be longer than a join at a node that has just started, on a busy machine.
   const client = new RealtimeClient(`${url.replace("http", "ws")}/socket`, {
-    transport: WebSocket, params: { apikey: "any" }, timeout: 5000, reconnectAfterMs: () => 2000,
+    params: { apikey: "any" }, timeout: 5000, reconnectAfterMs: () => 2000,
   });
   const channel = client.channel(name, { config: { presence: { key }, broadcast: { ack: true } } });
   const events = [];
