@@ -9,12 +9,10 @@ public sealed class ManualScriptTests : IDisposable
     private const string Server = "http://127.0.0.1:5000";
     private const string EndMarker = "[the end]";
 
-    // Browser APIs that some Node.js versions lack. Relative URLs resolve against the test server.
+    // Browser APIs that Node.js lacks. Relative URLs resolve against the test server.
     private const string BrowserShims = """
-        import WebSocket from "ws";
         import { createRequire } from "node:module";
         const EventSource = createRequire(createRequire(import.meta.url).resolve("@microsoft/signalr"))("eventsource");
-        globalThis.WebSocket ??= WebSocket;
         globalThis.EventSource = class extends EventSource { constructor(url) { super(`${new URL(url, process.env.SERVER)}`); } };
         globalThis.document = Object.assign(new EventTarget(), { hidden: false });
         """;
@@ -36,7 +34,7 @@ public sealed class ManualScriptTests : IDisposable
         await ThirdPartyClients.InstalledAsync();
         Link("@microsoft", JavaScriptClient.Folder, "node_modules", "@microsoft");
         Link("presence-tracker-client", JavaScriptClient.Folder);
-        foreach (var package in new[] { "phoenix", "@supabase", "ws" })
+        foreach (var package in new[] { "phoenix", "@supabase" })
         {
             Link(package, ThirdPartyClients.Folder, "node_modules", package);
         }
