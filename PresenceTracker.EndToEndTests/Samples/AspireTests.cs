@@ -3,7 +3,7 @@ using PresenceTracker.EndToEndTests.Redis;
 
 namespace PresenceTracker.EndToEndTests.Samples;
 
-/// <summary>The sample is not in the solution, because its first build downloads Aspire's orchestrator and dashboard.</summary>
+/// <summary>The sample is not in the solution, because it needs the Aspire CLI.</summary>
 public sealed class AspireTests(Chromium chromium) : IClassFixture<Chromium>
 {
     [BrowserFact]

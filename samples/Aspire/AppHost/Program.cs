@@ -6,7 +6,7 @@ var builder = DistributedApplication.CreateBuilder(args);
 var redis = builder.Configuration.GetConnectionString("redis") is null ? builder.AddRedis("redis") : builder.AddConnectionString("redis");
 
 builder
-    .AddProject<Projects.Web>("web")
+    .AddDotnetProject("web", "../Web/Web.csproj")
     .WithHttpEndpoint(port: int.Parse(builder.Configuration["port"] ?? "5300"))
     .WithReference(redis)
     .WithReplicas(3);
