@@ -218,7 +218,8 @@ public sealed class NameSearchTests(NameSearchTests.Hosts hosts, ITestOutputHelp
     {
         public async Task<string[]> FindAsync(string parameter, string text)
         {
-            var path = WebServer.PathOf(Topic, $"presences?limit=100&{parameter}={Uri.EscapeDataString(text)}");
+            // The text is not last, because Uri drops an escaped space at the end of a URL that has non-ASCII text.
+            var path = WebServer.PathOf(Topic, $"presences?{parameter}={Uri.EscapeDataString(text)}&limit=100");
             return [.. (await Http.GetFromJsonAsync<JsonObject>(path))!.Select(entry => entry.Key)];
         }
     }
