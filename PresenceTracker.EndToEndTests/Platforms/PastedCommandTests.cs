@@ -125,7 +125,7 @@ public sealed class PastedCommandTests : IDisposable
         {
             "zsh" => "zsh -f -i -e +Z -s <\"$0\"",
             "pwsh" => $$"""
-                {{Path.Combine(Repository.Root, "artifacts", "powershell", "pwsh")}} -NoProfile -Command \
+                {{Path.Combine(Repository.Root, "artifacts", "powershell", "bin", "pwsh")}} -NoProfile -Command \
                   "\$ErrorActionPreference = 'Stop'; \$PSNativeCommandUseErrorActionPreference = \$true; . '$0'"
                 """,
             _ => "bash -e <\"$0\"",
