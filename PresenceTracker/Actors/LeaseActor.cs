@@ -77,6 +77,10 @@ internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.
 
     private void OnApplied(RemovalApplied applied)
     {
+        // Before the members learn of it, because they may open the room again at once.
+        if (applied.Record.ClosedRoom is { } room)
+            Runtime.Rooms.Closes.Add(room);
+
         var action = applied.Record.Disconnects ? HolderAction.Disconnect : HolderAction.Remove;
         if (applied is { From: { } from, Ended.IsEmpty: false })
             Log.HolderRequestReceived(from, action, applied.Ended.Length);

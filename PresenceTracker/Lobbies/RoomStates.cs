@@ -23,6 +23,8 @@ internal sealed class RoomStates(INodeContext node, PresenceSettings settings, F
     /// <summary>Completes when a starting node has stopped waiting for its neighbors' states.</summary>
     public TaskCompletionSource Loaded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    public PendingCloses Closes { get; } = new(node.SystemClock);
+
     /// <summary>An immutable snapshot, which includes the tombstones of rooms that have ended.</summary>
     public ImmutableDictionary<string, RoomValue> All => _values;
 
@@ -33,6 +35,8 @@ internal sealed class RoomStates(INodeContext node, PresenceSettings settings, F
     {
         var before = this[room];
         _values = value == RoomValue.None ? _values.Remove(room) : _values.SetItem(room, value);
+        if (value.ClosedAt > before.ClosedAt)
+            Closes.OnStateDiscarded(room);
         if (!before.HasSameFields(value))
             Changed?.Invoke(room);
     }
@@ -60,6 +64,7 @@ internal sealed class RoomStates(INodeContext node, PresenceSettings settings, F
             await EnterAsync(room, roomLock, token).ConfigureAwait(false);
             try
             {
+                await Closes.WaitAsync(room, token).ConfigureAwait(false);
                 do applied = await TrySendAsync(new Call(room, idleTimeout, WriteOf(this[room], update))).ConfigureAwait(false);
                 while (applied is null);
             }

@@ -23,13 +23,15 @@ public sealed class HubRooms<TMeta, TState> : HubRooms<TMeta>
         : base(presence, rooms) => (_serializer, _states) = (serializer, states);
 
     /// <summary>
-    /// Returns a room's state from this server's memory. It waits only while the node starts. The object is shared, so do not change it.
+    /// Returns a room's state from this server's memory. It waits only while the node starts, or the room is being closed. The object is
+    /// shared, so do not change it.
     /// </summary>
     /// <returns>Null if the state was never updated, or the room has ended.</returns>
     public async Task<TState?> FindStateAsync(string room, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(room);
         await Rooms.Tracker.Ready.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await Rooms.WaitWhileClosingAsync(room, cancellationToken).ConfigureAwait(false);
         var value = Rooms.StateOf(Rooms.TopicOf(room));
         return value.HasEnded ? null : _states.Read(value);
     }

@@ -12,6 +12,7 @@ internal sealed class RoomClient<TMeta>(HubClient client, RoomRegistry<TMeta> ro
     public async Task EnterAsync(string room, TMeta meta, bool isUnlisted)
     {
         rooms.CheckName(room);
+        await rooms.WaitWhileClosingAsync(room, client.Aborted).ConfigureAwait(false);
         var key = MembershipIn(room)?.Key ?? client.Caller.UserId ?? GuestKey();
         rooms.Tracker.Settings.CheckKey(key);
         var source = new FeedSource((_, _) => rooms.OpenAsync(client, room, key));

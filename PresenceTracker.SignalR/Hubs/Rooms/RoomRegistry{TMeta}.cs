@@ -58,6 +58,10 @@ internal sealed class RoomRegistry<TMeta> : IRoomRules
 
     public RoomValue StateOf(string topic) => Kind.IdleTimeout is null ? RoomValue.None : Tracker.RoomStates[topic];
 
+    /// <summary>Waits until a close that has removed the room's members has discarded its state too.</summary>
+    public Task WaitWhileClosingAsync(string room, CancellationToken token) =>
+        Kind.IdleTimeout is null ? Task.CompletedTask : Tracker.RoomStates.Closes.WaitAsync(TopicOf(room), token);
+
     public CallbackRunner NewRunner(HubClient client, string topic) => new(client, topic, _services, _callbackLog);
 
     /// <exception cref="PresenceException">The name is blank, too long or reserved.</exception>

@@ -162,4 +162,51 @@ public sealed class RoomModerationTests : TablesTest
         await Time.RunAsync(eve.CallAsync("Enter", Lobby, "Eve"));
         await eve.ReceivesAsync($"{new Table()}", "lobby first = Eve");
     }
+
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(1, 1)]
+    [InlineData(1, 2)]
+    public async Task A_room_that_is_opened_again_while_its_close_waits_for_a_silent_server_keeps_its_new_state(int server, int closeCount)
+    {
+        var servers = await StartServersAsync(3);
+        await UpdateAsync(servers[0], table => table with { Seats = 8, Story = "old" });
+        var ann = await EnterAsync(servers[server], "Ann");
+        await KillAsync(servers[2]);
+        List<Task> closes = [];
+        while (closes.Count < closeCount)
+        {
+            closes.Add(RoomsOf(servers[0]).CloseAsync(Lobby, "Game over."));
+            await Time.AdvanceAsync(Seconds(0.2));
+        }
+
+        await Time.RunAsync(ann.ReceivesAsync("removed from lobby: Game over."));
+        Assert.DoesNotContain(closes, close => close.IsCompleted);
+        var entry = ann.CallAsync("Enter", Lobby, "Ann");
+        var found = RoomsOf(servers[server]).FindStateAsync(Lobby);
+        var update = RoomsOf(servers[server]).UpdateStateAsync(Lobby, table => table with { Seats = 8, Position = 7 });
+        Assert.InRange(await Time.UntilAsync(() => found.IsCompleted), TimeSpan.Zero, Seconds(1));
+        await Time.RunAsync(Task.WhenAll([entry, update, .. closes]));
+        await Time.AdvanceAsync(Seconds(1));
+
+        Assert.All(Servers, each => Assert.Equal((new Table(Seats: 8, Position: 7), "Ann"), (StateOf(each), NamesIn(each))));
+        Assert.Null((await found)?.Story);
+        Assert.DoesNotContain("old", await ResultAsync(ann.NextAsync()), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_room_accepts_updates_again_if_the_server_that_closes_it_fails_midway()
+    {
+        var servers = await StartServersAsync(3);
+        var ann = await EnterAsync(servers[1], "Ann");
+        await KillAsync(servers[2]);
+        _ = RoomsOf(servers[0]).CloseAsync(Lobby, "Game over.");
+        await Time.RunAsync(ann.ReceivesAsync("removed from lobby: Game over."));
+        await KillAsync(servers[0]);
+
+        var update = RoomsOf(servers[1]).UpdateStateAsync(Lobby, table => table with { Position = 7 });
+
+        Assert.InRange(await Time.UntilAsync(() => servers[1].Tracker.RoomStates.All.Count == 1), Seconds(2), Seconds(3));
+        Assert.Equal(7, (await ResultAsync(update)).Position);
+    }
 }

@@ -102,6 +102,7 @@ public abstract class TablesTest : VirtualNodesTest
             services.AddSignalR().AddPresenceRooms<TablesHub, Guest, Table>(SetCallbacks);
             services.AddSingleton<TimeProvider>(Time).Configure<PresenceTrackerOptions>(options => options.SystemClock = Time);
             services.Configure<PresenceTrackerOptions>(options => seeds.ForEach(options.Seeds.Add));
+            WebServer.UseDefaultForwardingTimeout(services);
         }
     }
 
