@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Leases;
 namespace PresenceTracker.Protocol.Handovers;
 
 /// <summary>A message of a <see cref="LeaseHandover"/>, between a shard of the stopping node and the same shard of a peer.</summary>
-/// <remarks><see cref="PeerCatchUp"/> also uses an empty offer and its answer.</remarks>
+/// <remarks><see cref="PeerCatchUp"/> and <see cref="ReplicationWaits"/> also use an empty offer and its answer.</remarks>
 internal abstract record HandoverMessage : LeaseMessage
 {
     private HandoverMessage(int shard) => Shard = shard;
@@ -19,7 +19,7 @@ internal abstract record HandoverMessage : LeaseMessage
     public sealed record OfferAnswer(ulong Token, ReplicaId Replica, ulong Context, MonotonicTime Clock, bool IsStopping)
         : HandoverMessage(Replica.Shard);
 
-    /// <summary>Asks up to which sequence a node has applied the replica.</summary>
+    /// <summary>Asks for the latest version of the replica of which a node lacks no presence.</summary>
     public sealed record ProgressRequest(ReplicaId Replica) : HandoverMessage(Replica.Shard);
 
     public sealed record Progress(ReplicaId Replica, ulong Context) : HandoverMessage(Replica.Shard);

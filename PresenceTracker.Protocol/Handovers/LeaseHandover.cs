@@ -31,7 +31,7 @@ internal sealed class LeaseHandover
     {
         (_peers, _core, _writeNow) = (new HandoverPeers(first.Nodes), core, writeNow);
         _offers = new LeaseOffers(_peers, core.Self.Node.Incarnation.ProcessId);
-        _waits = new ReplicationWaits(_peers);
+        _waits = new ReplicationWaits(_peers, firstToken: core.Self.Node.Incarnation.ProcessId ^ (1UL << 63));
         Postponed = new PostponedWrites(_offers);
         _writes = new RelayedWrites(_peers, _offers, _waits, Postponed, clock);
         BeginEpoch(core);
@@ -70,6 +70,7 @@ internal sealed class LeaseHandover
                 _requests.Add(request);
                 break;
             case HandoverMessageReceived(var from, HandoverMessage.OfferAnswer answer):
+                _waits.OnAnswer(from, answer);
                 if (_offers.OnAnswer(from, answer) is { Count: > 0 } accepted)
                 {
                     _waits.Add(new ReplicationWait(answer.Replica, answer.Context, now, accepted) { Offer = answer.Token });
@@ -193,12 +194,12 @@ internal sealed class LeaseHandover
             wait.Leases.RemoveAll(_writes.IsRelaying);
 
             // A departed receiver's leases are just hidden.
-            var isListed = _peers.Receivers.Contains(wait.Replica.Node) && _core.Set.PositionOf(wait.Replica)?.Context >= wait.Context;
+            var isListed = _peers.Receivers.Contains(wait.Replica.Node) && _core.Set.CompleteVersionOf(wait.Replica) >= wait.Context;
 
             // The receiver's copy has ended, or has yielded to a third node's. That one must arrive first, or readers would see a gap.
             if (isListed && wait.PeerVersions is null && wait.Leases.FindAll(LacksSuccessor) is { Count: > 0 } unclear)
             {
-                _waits.Add(wait with { Leases = unclear, PeerVersions = new() });
+                _waits.AddCatchUp(wait with { Leases = unclear });
                 wait.Leases.RemoveAll(LacksSuccessor);
             }
 

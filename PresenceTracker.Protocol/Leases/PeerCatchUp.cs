@@ -101,7 +101,7 @@ internal sealed class PeerCatchUp(int shard, UnresponsivePeers unresponsive, Tim
 
     private static bool IsListed(ReplicationCore core, ReplicaContext target) =>
         !core.IsRebuilding
-        && AppliedOf(core, target.Replica) >= target.Context
+        && core.Set.CompleteVersionOf(target.Replica) >= target.Context
         && (target.Context == 0 || core.Set.Replicas.Get(target.Replica)!.Visibility.IsAllShown);
 
     private void OnAnswer(NodeId node, Peer peer, ReplicaContext version)

@@ -125,7 +125,7 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
                 );
                 break;
             case HandoverMessageReceived(var from, HandoverMessage.ProgressRequest(var replica)):
-                HandoverPeers.Send(from, new HandoverMessage.Progress(replica, Core!.Set.PositionOf(replica)?.Context ?? 0), context);
+                HandoverPeers.Send(from, new HandoverMessage.Progress(replica, Core!.Set.CompleteVersionOf(replica)), context);
                 break;
             case HandoverMessageReceived or RelayedStep or LeaseHandover.Tick or PeerCatchUp.Tick:
                 _handover?.Receive(message, context);

@@ -356,7 +356,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// <see cref="Holder"/> keeps it. A remote one is left to its node to end, unless it is held: that node will not end it, so it leaves
     /// immediately.
     /// </summary>
-    /// <remarks>If the newest presence is invisible, the reason is not <see cref="LeaveReason.Replaced"/>, which would reveal it.</remarks>
+    /// <remarks>A visible copy does not leave as <see cref="LeaveReason.Replaced"/> if that would reveal an invisible one.</remarks>
     private void ResolveLeaseConflict(Presence presence)
     {
         if (presence.Term == 0)
@@ -388,7 +388,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
         if (isOwnOlder)
         {
-            untrackOwn(presence.Id, newest.IsInvisible ? RemovalCause.Untracked : RemovalCause.Replaced);
+            var isHidden = newest.IsInvisible && copies.Any(copy => copy.Replica == self && !copy.IsInvisible);
+            untrackOwn(presence.Id, isHidden ? RemovalCause.Untracked : RemovalCause.Replaced);
         }
     }
 

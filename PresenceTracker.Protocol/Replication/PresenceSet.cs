@@ -50,6 +50,15 @@ internal sealed class PresenceSet
     /// <summary>How much of a replica this set has; null if membership has not announced the replica.</summary>
     public PullPosition? PositionOf(ReplicaId replica) => Replicas.Get(replica)?.Known.Position;
 
+    /// <summary>
+    /// The latest version of a replica of which this set lacks no presence. It trails the context during a catch-up, because a page omits
+    /// the presences that a later page updates.
+    /// </summary>
+    public ulong CompleteVersionOf(ReplicaId replica) =>
+        Replicas.Get(replica) is not { } state ? 0
+        : state.IsSettled ? state.Context
+        : Math.Min(state.Context, state.SettledAt);
+
     /// <summary>Returns the local presence with this id, even if it is in its leave grace.</summary>
     public Presence? GetLocal(PresenceId id) => _self.Get(id);
 

@@ -35,6 +35,15 @@ public sealed class LeaseHandoverSimulationTests
     [Fact]
     public void A_stopping_node_shows_no_gap_when_its_receiver_yields_to_a_third_node() => AssertPasses(seed: 2106);
 
+    [Fact]
+    public void A_lease_is_not_released_while_a_peer_has_pulled_only_the_first_page_of_its_receiver() => AssertPasses(seed: 30087);
+
+    [Theory]
+    [InlineData(5679)]
+    [InlineData(7203)]
+    [InlineData(10452)]
+    public void An_invisible_lease_that_is_taken_over_leaves_no_gap_among_the_invisible_presences(ulong seed) => AssertPasses(seed);
+
     private static void AssertPasses(ulong seed)
     {
         var report = LeaseHandoverSimulation.Run(seed);
