@@ -148,6 +148,22 @@ public sealed class TicketPageTests(Chromium chromium) : IClassFixture<Chromium>
     }
 
     [BrowserFact]
+    public async Task A_paused_server_is_reported_before_the_connection_times_out()
+    {
+        await using var host = await HostProcess.StartAsync();
+        await using var browser = new RemoteBrowser(chromium);
+        var page = await browser.OpenAsync($"{host.Url}ticket.html");
+        await page.ShowsAvatarsAsync("ann");
+
+        host.Pause();
+        await Expect(page.Locator("#problem")).ToContainTextAsync("is not responding", new() { Timeout = 20_000 });
+        host.Resume();
+
+        await Expect(page.Locator("#problem")).ToBeHiddenAsync();
+        await page.ShowsAvatarsAsync("ann");
+    }
+
+    [BrowserFact]
     public async Task A_rejection_after_an_outage_replaces_the_message_about_the_outage()
     {
         await using var host = await HostNode.StartAsync();

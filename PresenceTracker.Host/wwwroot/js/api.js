@@ -6,6 +6,7 @@ import { apiKey, ApiError, request } from '../rooms/http.js';
 const COOKIE_NAME = `presence-credential-${crypto.getRandomValues(new Uint32Array(3)).join('-')}`;
 const COOKIE_SECONDS = 20;
 const COOKIE_LENGTH_MAX = 4000;
+const POLL_GAP_MS = 1000;
 
 // SignalR puts this before the reason for which the node has closed a connection. The node sends "removed" if there is none.
 const CLOSE_PREFIX = /^Server returned an error on close: (removed$)?/;
@@ -57,6 +58,16 @@ export async function getReadiness() {
         }
 
         throw error;
+    }
+}
+
+/** Calls the function repeatedly. A page needs this to notice a paused node, because its hub connection times out only after 30 s. */
+export async function pollWhileVisible(poll) {
+    for (; ;) {
+        await new Promise(resolve => setTimeout(resolve, POLL_GAP_MS));
+        if (!document.hidden) {
+            await poll();
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 import { setText, show } from '../rooms/dom.js';
 import { apiKey, UnreachableError } from '../rooms/http.js';
 import { KeyPrompt } from '../rooms/key-prompt.js';
-import { getNodes, getReadiness, tokenProblemOf, userOfToken } from './api.js';
+import { getNodes, getReadiness, pollWhileVisible, tokenProblemOf, userOfToken } from './api.js';
 import { ClusterView } from './cluster-view.js';
 import { deviceName } from './device.js';
 import { LogView } from './log-view.js';
@@ -11,8 +11,6 @@ import { hideNotice, showNotice } from './notice.js';
 import { PeopleView } from './people-view.js';
 import { Room } from './room.js';
 import { metaOfStatus } from './status.js';
-
-const POLL_GAP_MS = 1000;
 
 const byId = id => document.getElementById(id);
 const typed = id => byId(id).value.trim();
@@ -161,15 +159,6 @@ function showHealth(text, isGood) {
     health.classList.toggle('bad', !isGood);
 }
 
-async function pollForever() {
-    for (; ;) {
-        await new Promise(resolve => setTimeout(resolve, POLL_GAP_MS));
-        if (!document.hidden) {
-            await poll();
-        }
-    }
-}
-
 // Runs first, so that every page assigns the same colors to the nodes.
 await poll();
 
@@ -203,4 +192,4 @@ byId('room').value = parameters.get('room')?.trim() || 'lobby';
 byId('name').value = userOfToken(apiKey.value) ?? parameters.get('name') ?? localStorage.getItem('name') ?? '';
 open(byId('room').value);
 join(parameters.get('name')?.trim());
-pollForever();
+pollWhileVisible(poll);

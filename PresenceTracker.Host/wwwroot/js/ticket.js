@@ -4,7 +4,7 @@ import { configure } from '../lib/presence-tracker-client/elements.js';
 import { show } from '../rooms/dom.js';
 import { apiKey } from '../rooms/http.js';
 import { KeyPrompt } from '../rooms/key-prompt.js';
-import { closeReasonOf, hubToken, negotiate, tokenProblemOf, userOfToken } from './api.js';
+import { closeReasonOf, getReadiness, hubToken, negotiate, pollWhileVisible, tokenProblemOf, userOfToken } from './api.js';
 import { hideNotice, showNotice } from './notice.js';
 
 const DEFAULT_URL = 'http://127.0.0.1:5000';
@@ -68,6 +68,16 @@ const firstFailed = () => [...byId('ticket').querySelectorAll('[topic]')].find(e
 
 let shownFailure;
 let outage;
+let problem;
+let silence;
+
+const showBanner = () => show(byId('problem'), problem ?? silence);
+
+// Only a timeout counts. The elements notice any other failure, and hide a short reconnect.
+async function checkForSilence() {
+    silence = await getReadiness().then(() => null, error => (error.cause?.name === 'TimeoutError' ? error.message : null));
+    showBanner();
+}
 
 async function showProblem() {
     // Each element reports the same failure, so only the first report is handled.
@@ -97,7 +107,8 @@ async function showProblem() {
     }
 
     const needsKey = error?.needsKey || error?.code === 'Unauthenticated';
-    show(byId('problem'), needsKey ? null : closeReasonOf(error) ?? error?.message);
+    problem = needsKey ? null : closeReasonOf(error) ?? error?.message;
+    showBanner();
     if (needsKey) {
         showSource(true);
         keyPrompt.ask(tokenProblemOf(error));
@@ -134,3 +145,4 @@ showCommand();
 configure({ getToken: apiKey.value ? hubToken : undefined });
 byId('ticket').append(createTicket(hasUserToken ? undefined : name).content);
 document.querySelector('main').hidden = false;
+pollWhileVisible(checkForSilence);
