@@ -19,7 +19,7 @@ internal abstract record HandoverMessage : LeaseMessage
     public sealed record OfferAnswer(ulong Token, ReplicaId Replica, ulong Context, MonotonicTime Clock, bool IsStopping)
         : HandoverMessage(Replica.Shard);
 
-    /// <summary>Asks for the latest version of the replica of which a node lacks no presence.</summary>
+    /// <summary>Asks for the latest version of the replica for which a node has every presence.</summary>
     public sealed record ProgressRequest(ReplicaId Replica) : HandoverMessage(Replica.Shard);
 
     public sealed record Progress(ReplicaId Replica, ulong Context) : HandoverMessage(Replica.Shard);

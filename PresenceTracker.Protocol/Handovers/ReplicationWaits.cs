@@ -19,7 +19,7 @@ internal sealed class ReplicationWaits(HandoverPeers peers, ulong firstToken)
     public void Add(ReplicationWait wait) => _waits.Add(wait);
 
     /// <summary>Adds a wait that also lasts until this node has what each peer has written by now.</summary>
-    public void AddCatchUp(ReplicationWait wait) => Add(wait with { PeerVersions = new(), Question = ++_lastToken });
+    public void AddCatchUp(ReplicationWait wait) => Add(wait with { PeerVersions = new(), CatchUpToken = ++_lastToken });
 
     public bool Contains(ReplicationWait wait) => _waits.Contains(wait);
 
@@ -32,7 +32,7 @@ internal sealed class ReplicationWaits(HandoverPeers peers, ulong firstToken)
     // Progress has no token, so it could answer a request from before the wait.
     public void OnAnswer(NodeId from, HandoverMessage.OfferAnswer answer)
     {
-        foreach (var wait in _waits.Where(wait => wait.Question == answer.Token && answer.Replica.Node == from))
+        foreach (var wait in _waits.Where(wait => wait.CatchUpToken == answer.Token && answer.Replica.Node == from))
         {
             if (wait.LacksVersionOf(answer.Replica))
                 wait.PeerVersions![answer.Replica] = answer.Context;
@@ -55,7 +55,7 @@ internal sealed class ReplicationWaits(HandoverPeers peers, ulong firstToken)
         foreach (var wait in _waits)
         {
             foreach (var replica in replicas.Where(wait.LacksVersionOf))
-                HandoverPeers.Send(replica.Node, new HandoverMessage.Offer(wait.Question, replica.Shard, Until: default, []), context);
+                HandoverPeers.Send(replica.Node, new HandoverMessage.Offer(wait.CatchUpToken, replica.Shard, Until: default, []), context);
         }
 
         return over;
@@ -88,7 +88,7 @@ internal sealed record ReplicationWait(ReplicaId Replica, ulong Context, Monoton
     public LookupTable<ReplicaId, ulong>? PeerVersions { get; init; }
 
     /// <summary>The token of the empty offer that asks for <see cref="PeerVersions"/>.</summary>
-    public ulong Question { get; init; }
+    public ulong CatchUpToken { get; init; }
 
     public bool LacksVersionOf(ReplicaId replica) => PeerVersions?.Contains(replica) == false;
 }

@@ -388,8 +388,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
         if (isOwnOlder)
         {
-            var isHidden = newest.IsInvisible && copies.Any(copy => copy.Replica == self && !copy.IsInvisible);
-            untrackOwn(presence.Id, isHidden ? RemovalCause.Untracked : RemovalCause.Replaced);
+            untrackOwn(presence.Id, Removal.CauseOfReplacement(copies.First(copy => copy.Replica == self), newest.IsInvisible));
         }
     }
 

@@ -153,7 +153,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         // The offer can arrive before the sender's presence, so this node may not know its term, and may still have an older presence.
         var term = (int)Math.Clamp(offer.Term + 1L + offer.Retries, set.NextTerm(id), int.MaxValue);
         _held[id] = lease.Held;
-        UntrackMoved(id, CauseOfReplacement(lease.IsInvisible));
+        UntrackMoved(id, Removal.CauseOfReplacement(earlier, lease.IsInvisible));
         silentOwners.OnEnded(id, now);
 
         // If readers have just seen a copy leave, its successor must not join with the same ref.
@@ -166,7 +166,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
     public TrackResult Release(WriteOperation.Release release)
     {
         if (set.Listing.NewestOf(release.Id) is { } newest && newest.Replica != set.Self)
-            return UntrackMoved(release.Id, CauseOfReplacement(newest.IsInvisible));
+            return UntrackMoved(release.Id, Removal.CauseOfReplacement(set.GetLocal(release.Id), newest.IsInvisible));
 
         // A caller that does not list this copy, as after a withdrawal, ends the lease only at its receiver.
         return set.GetLocal(release.Id) is { } own && !release.HasReceiversState
@@ -244,9 +244,6 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
             effects.Add(new ReplicationEffect.ReclaimLeases([.. _contested.Distinct()]));
         _contested.Clear();
     }
-
-    // The reason must not reveal an invisible successor.
-    private static RemovalCause CauseOfReplacement(bool isInvisible) => isInvisible ? RemovalCause.Untracked : RemovalCause.Replaced;
 
     private LeaseRegisters RegistersOf(Presence own) => LeaseRegisters.Of(own, Find(own.Id)!);
 

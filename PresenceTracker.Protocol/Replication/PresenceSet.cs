@@ -51,8 +51,8 @@ internal sealed class PresenceSet
     public PullPosition? PositionOf(ReplicaId replica) => Replicas.Get(replica)?.Known.Position;
 
     /// <summary>
-    /// The latest version of a replica of which this set lacks no presence. It trails the context during a catch-up, because a page omits
-    /// the presences that a later page updates.
+    /// The latest version of a replica for which this set has every presence. It trails the context during a catch-up, because a page
+    /// omits the presences that a later page updates.
     /// </summary>
     public ulong CompleteVersionOf(ReplicaId replica) =>
         Replicas.Get(replica) is not { } state ? 0

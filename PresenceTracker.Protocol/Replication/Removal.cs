@@ -27,6 +27,10 @@ internal readonly record struct Removal(ulong Sequence, ulong Removed, RemovalCa
     /// <summary>The most bytes that this removal takes on the wire.</summary>
     public int EncodedBytes => Text is null ? EncodedBytesMax : EncodedBytesMax + TextOverheadBytes + Encoding.UTF8.GetByteCount(Text);
 
+    /// <summary>Why a lease's copy ends for a newer one. Readers of a visible copy must not learn of an invisible successor.</summary>
+    internal static RemovalCause CauseOfReplacement(Presence? own, bool isSuccessorInvisible) =>
+        isSuccessorInvisible && own is { IsInvisible: false } ? RemovalCause.Untracked : RemovalCause.Replaced;
+
     internal static LeaveReason ReasonOf(RemovalCause cause) =>
         cause == RemovalCause.Superseded ? LeaveReason.Replaced : (LeaveReason)cause;
 }

@@ -77,7 +77,7 @@ internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.
 
     private void OnApplied(RemovalApplied applied)
     {
-        // Before the members learn of it, because they may open the room again at once.
+        // Register a close before its members are notified, because they may open the room again at once.
         if (applied.Record.ClosedRoom is { } room)
             Runtime.Rooms.Closes.Add(room);
 

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Lobbies;
 
 /// <summary>
-/// The rooms whose members a close has removed on this node, and whose state it has yet to discard. A silent node puts a second between
-/// those steps, in which a caller would open the room again and then lose its new state. Thread-safe.
+/// The rooms whose members a close has removed on this node, and whose state it has yet to discard. An unresponsive node delays the
+/// discard by 1 s. A caller that opened the room again in that time would lose its new state. Thread-safe.
 /// </summary>
 internal sealed class PendingCloses(TimeProvider clock)
 {
-    // The closing node can fail between the steps, and a room of a hub without states has no second step.
+    // The closing node can fail before the discard, and the tombstones of overlapping closes can arrive as one.
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(3);
 
     // The closes of each room, oldest first. Readers take no lock.

@@ -142,7 +142,7 @@ public class HubRooms<TMeta>
 
     /// <summary>
     /// Removes all members and viewers from a room, as <see cref="RemoveAsync"/> does, and discards its state. The next entry or update
-    /// opens the room afresh. If it arrives between those two steps, it waits for the second.
+    /// opens the room afresh. One that arrives before the state is discarded waits for that, for 3 seconds at most.
     /// </summary>
     /// <param name="reason">For the removed clients. At most 256 bytes in UTF-8.</param>
     /// <exception cref="HubException">The name or the reason is invalid.</exception>
