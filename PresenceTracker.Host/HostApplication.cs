@@ -70,8 +70,11 @@ internal static partial class HostApplication
         // Stop the hub from reading Presence:Hub itself. HostSettings has merged that section with the arguments and the environment.
         builder.Services.AddSingleton(new HubSection(configuration: null));
 
-        // By default, Kestrel reads 1 MiB ahead for each client that sends faster than its calls are handled.
-        builder.Services.Configure<SocketTransportOptions>(sockets => sockets.MaxReadBufferSize = 64 * 1024);
+        // By default, Kestrel reads 1 MiB ahead for each client that sends faster than its calls are handled. It also buffers 64 KiB for
+        // each that reads slowly, so one large message to thousands of event streams would fill a small heap.
+        builder.Services.Configure<SocketTransportOptions>(sockets =>
+            (sockets.MaxReadBufferSize, sockets.MaxWriteBufferSize) = (64 * 1024, 16 * 1024)
+        );
         builder.Services.AddCors(cors =>
             cors.AddDefaultPolicy(policy =>
                 policy
@@ -142,14 +145,17 @@ internal static partial class HostApplication
 
         builder.Logging.AddFilter(HubErrorLog.ReplacedCategory, LogLevel.None);
 
+        // Kestrel and SignalR open a log scope for each connection, even if no provider prints it.
+        var settings = builder.Configuration.GetSection("Logging").AsEnumerable();
+        var usesScopes = settings.Any(setting => setting.Key.EndsWith("IncludeScopes", StringComparison.OrdinalIgnoreCase));
+        builder.Services.Configure<LoggerFilterOptions>(filters => filters.CaptureScopes &= usesScopes);
+
         // ASP.NET Core logs each request with its query, where browsers send their token. So keep that log off unless a level is configured
         // for exactly this category.
         const string Requests = "Microsoft.AspNetCore.Hosting.Diagnostics";
         if (levels[Requests] is null && builder.Configuration[$"Logging:Console:LogLevel:{Requests}"] is null)
         {
             // Its warnings are about the startup. While it is on at any level, each request also gets a log scope and an activity.
-            var settings = builder.Configuration.GetSection("Logging").AsEnumerable();
-            var usesScopes = settings.Any(setting => setting.Key.EndsWith("IncludeScopes", StringComparison.OrdinalIgnoreCase));
             builder.Services.Configure<LoggerFilterOptions>(filters =>
             {
                 // A rule for a provider overrides every rule without one.
@@ -164,8 +170,8 @@ internal static partial class HostApplication
         // Routing follows the removal of the path base, or a path base such as /rooms would match one of our own routes first.
         if (settings.PathBase is { Length: > 0 } pathBase)
             app.UsePathBase(pathBase).UseRouting();
-        app.UseExceptionHandler(new ExceptionHandlerOptions { ExceptionHandler = HostProblems.WriteAsync });
-        app.UseStatusCodePages(context => HostProblems.WriteAsync(context.HttpContext)).UseMiddleware<RequestLimitsMiddleware>();
+        HostProblems.UseIn(app);
+        app.UseMiddleware<RequestLimitsMiddleware>();
 
         // The page at / comes from the files in wwwroot.
         var page = new StaticFileOptions

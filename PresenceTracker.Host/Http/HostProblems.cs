@@ -13,9 +13,21 @@ internal static class HostProblems
     ) => TypedResults.Problem(detail, statusCode: status, extensions: extensions.Prepend(new("code", code.ToString())));
 
     /// <summary>
+    /// Gives exceptions and empty error responses a body. A WebSocket client does not read one, and the middleware would keep its state for
+    /// as long as the socket is open.
+    /// </summary>
+    public static void UseIn(IApplicationBuilder app) =>
+        app.UseWhen(
+            context => !string.Equals(context.Request.Headers.Upgrade, "websocket", StringComparison.OrdinalIgnoreCase),
+            http =>
+                http.UseExceptionHandler(new ExceptionHandlerOptions { ExceptionHandler = WriteAsync })
+                    .UseStatusCodePages(context => WriteAsync(context.HttpContext))
+        );
+
+    /// <summary>
     /// Writes the body for a response that has only a status. ASP.NET Core would write plain text for some Accept headers.
     /// </summary>
-    public static Task WriteAsync(HttpContext context)
+    private static Task WriteAsync(HttpContext context)
     {
         var status = context.Response.StatusCode;
         var (code, detail) = status switch

@@ -41,24 +41,24 @@ internal sealed partial class CookieOrigins(
     public static TBuilder Guard<TBuilder>(TBuilder endpoints)
         where TBuilder : IEndpointConventionBuilder
     {
-        endpoints.Add(endpoint =>
-        {
-            var next = endpoint.RequestDelegate!;
-            endpoint.RequestDelegate = context => HasCookieUser(context) ? GuardAsync(context, next) : next(context);
-        });
+        endpoints.Add(endpoint => endpoint.RequestDelegate = Wrap(endpoint.RequestDelegate!));
         return endpoints;
     }
 
-    public static async Task GuardAsync(HttpContext context, RequestDelegate next)
+    // An async method would stay in memory for as long as a WebSocket is open, so only a request with a cookie's user gets one.
+    public static RequestDelegate Wrap(RequestDelegate next) =>
+        context => HasCookieUser(context) ? GuardAsync(context, next) : next(context);
+
+    public static ValueTask<bool> IsAllowedAsync(HttpContext context) =>
+        HasCookieUser(context) ? context.RequestServices.GetRequiredService<CookieOrigins>().CheckAsync(context) : new(true);
+
+    private static async Task GuardAsync(HttpContext context, RequestDelegate next)
     {
         var isAllowed = await IsAllowedAsync(context).ConfigureAwait(false);
         if (!isAllowed)
             context.RequestServices.GetRequiredService<CookieOrigins>().Report(context.Request);
         await (isAllowed ? next(context) : RejectionLog.RejectAsync(context, Foreign)).ConfigureAwait(false);
     }
-
-    public static ValueTask<bool> IsAllowedAsync(HttpContext context) =>
-        HasCookieUser(context) ? context.RequestServices.GetRequiredService<CookieOrigins>().CheckAsync(context) : new(true);
 
     private static bool HasCookieUser(HttpContext context) =>
         context.Request.Headers.Cookie.Count > 0 && context.User.Identities.Any(identity => identity.IsAuthenticated);

@@ -16,7 +16,7 @@ internal sealed class ProcessLoad
     private const int WaitingMax = 200;
 
     // A hub connection with one subscription, as measured by FullNodeTests.
-    private const int ConnectionBytes = 28 * 1024;
+    private const int ConnectionBytes = 32 * 1024;
 
     // An update queues its reply, and the delivery of its diff to a few subscriptions.
     private const int OwnWorkItemsMax = 4;

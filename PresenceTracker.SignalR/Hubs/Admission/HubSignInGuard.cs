@@ -17,7 +17,7 @@ internal sealed class HubSignInGuard(Type hub, bool usesPresence, bool isClosedB
     public RequestDelegate Wrap(RequestDelegate next)
     {
         RequestDelegate serve = context => ServeAsync(context, next, rejection: null);
-        return usesPresence ? context => CookieOrigins.GuardAsync(context, serve) : ServeAnyOriginAsync;
+        return usesPresence ? CookieOrigins.Wrap(serve) : ServeAnyOriginAsync;
 
         async Task ServeAnyOriginAsync(HttpContext context)
         {

@@ -23,7 +23,11 @@ internal sealed partial class HubTokenValidator(HttpContext connect)
 
     private readonly BearerAuthenticator _authenticator = new(connect);
     private readonly Endpoint _endpoint = connect.GetEndpoint()!;
-    private readonly ConnectRequest _connect = new(connect);
+
+    // An application without authentication accepts no token, so its connections do not keep a copy.
+    private readonly ConnectRequest? _connect = connect.RequestServices.GetService<IAuthenticationSchemeProvider>() is null
+        ? null
+        : new(connect);
     private readonly ILogger _logger = connect.RequestServices.GetRequiredService<ILogger<HubTokenValidator>>();
 
     /// <summary>Marks an endpoint that allows renewals: SignalR does not close its connections when their first token expires.</summary>
@@ -80,7 +84,7 @@ internal sealed partial class HubTokenValidator(HttpContext connect)
             throw NotRenewable.ToException();
 
         request.SetEndpoint(_endpoint);
-        _connect.CopyTo(request);
+        _connect?.CopyTo(request);
         var policy = await PolicyAsync(services).ConfigureAwait(false);
         var result = await AuthenticateAsync(request, policy).ConfigureAwait(false);
 

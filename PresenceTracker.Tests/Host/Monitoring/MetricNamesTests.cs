@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using PresenceTracker.Host.Monitoring;
 using PresenceTracker.SignalR.Backplane;
 using PresenceTracker.Tests.Library.Diagnostics;
 
@@ -68,6 +69,20 @@ public sealed partial class MetricNamesTests
                 ? $"missing: {string.Join(", ", missing)}; not documented: {string.Join(", ", undocumented)}"
                 : null;
         });
+    }
+
+    [Fact]
+    public async Task Instruments_with_a_series_for_each_peer_or_shard_have_room_for_them()
+    {
+        await using var a = await HostNode.StartAsync();
+        await using var b = await HostNode.StartAsync("--seeds", a.Tracker.Self.Address);
+        await a.PutAsync("room:1", "alice");
+        await Expect.UntilAsync(() => b.Tracker.IsOnline("alice"), "the presence to be replicated");
+
+        var series = (await b.Http.GetStringAsync("metrics")).Split('\n').Where(line => Regex.IsMatch(line, "[{,](peer|shard)=\""));
+
+        Assert.NotEmpty(series);
+        Assert.All(series, line => Assert.True(Telemetry.HasManySeries(line.Replace('_', '.'))));
     }
 
     // Applies the naming rule that the metrics reference describes.
