@@ -22,8 +22,11 @@ internal sealed class PerformancePage(DirectoryInfo folder, string commit)
 
     private readonly DirectoryInfo _figures = folder.CreateSubdirectory(FiguresFolder);
 
-    public void Store(Scenario scenario, IReadOnlyList<ScenarioLine> lines) =>
-        File.WriteAllText(FileOf(scenario), JsonSerializer.Serialize(new StoredResult(Release, commit, lines), Indented) + "\n");
+    public void Store(Scenario scenario, IReadOnlyList<ScenarioLine> lines)
+    {
+        var result = new StoredResult(Release, Environment.Version.Major, commit, lines);
+        File.WriteAllText(FileOf(scenario), JsonSerializer.Serialize(result, Indented) + "\n");
+    }
 
     public void Write(IReadOnlyList<Scenario> scenarios)
     {
@@ -55,8 +58,10 @@ internal sealed class PerformancePage(DirectoryInfo folder, string commit)
 
     private string SectionOf(Scenario scenario, string plotFolder)
     {
-        var (release, _, lines) = JsonSerializer.Deserialize<StoredResult>(File.ReadAllText(FileOf(scenario)))!;
-        var page = new StringBuilder($"\n### {scenario.Title}\n\n`{scenario.Name}`, measured on {release}: {scenario.Method}\n\n");
+        var (release, runtime, _, lines) = JsonSerializer.Deserialize<StoredResult>(File.ReadAllText(FileOf(scenario)))!;
+        var page = new StringBuilder(
+            $"\n### {scenario.Title}\n\n`{scenario.Name}`, measured on {release} with .NET {runtime}: {scenario.Method}\n\n"
+        );
         page.Append(scenario.TableOf(lines));
         foreach (var plot in PerformancePlots.Of(scenario.Name, lines))
         {
@@ -78,5 +83,6 @@ internal sealed class PerformancePage(DirectoryInfo folder, string commit)
     }
 
     /// <param name="Release">The version of the packages at that commit.</param>
-    private sealed record StoredResult(string Release, string Commit, IReadOnlyList<ScenarioLine> Lines);
+    /// <param name="Runtime">The major version of .NET.</param>
+    private sealed record StoredResult(string Release, int Runtime, string Commit, IReadOnlyList<ScenarioLine> Lines);
 }
