@@ -19,31 +19,10 @@ internal sealed class Telemetry(IConfiguration configuration, Uri? collector)
     private const string Metrics = "METRICS";
     private const string Traces = "TRACES";
 
-    private static readonly string[] ManySeriesPrefixes =
-    [
-        "dotnet.exceptions",
-        "http.server.request.",
-        "kestrel.connection.",
-        "kestrel.tls_handshake.",
-        "presence.bytes.",
-        "presence.delivery.dropped",
-        "presence.gossip.",
-        "presence.lag.",
-        "presence.links.",
-        "presence.messages.",
-        "presence.pushes.",
-        "presence.shards.",
-        "presence.violations",
-    ];
-
     private readonly HashSet<(string Name, string Expected)> _ignored = [];
 
     /// <summary>The invalid variables that <see cref="AddTo"/> found. The specification asks for a warning instead of a failure.</summary>
     public IReadOnlyCollection<(string Name, string Expected)> IgnoredVariables => _ignored;
-
-    /// <summary>Whether the instrument can have a series for each peer, shard, route or type of error.</summary>
-    public static bool HasManySeries(string instrument) =>
-        ManySeriesPrefixes.Any(prefix => instrument.StartsWith(prefix, StringComparison.Ordinal));
 
     /// <param name="pathBase">The value of <c>--path-base</c>.</param>
     public void AddTo(IServiceCollection services, PathString pathBase)
@@ -52,6 +31,8 @@ internal sealed class Telemetry(IConfiguration configuration, Uri? collector)
         if (metricsExporter is not null || tracesExporter is not null)
             LogExportFailures(services);
         var telemetry = services.AddOpenTelemetry().ConfigureResource(NameService);
+        services.AddSingleton(MetricView.Default);
+        services.ConfigureOpenTelemetryMeterProvider((built, metrics) => metrics.AddView(built.GetRequiredService<MetricView>().Configure));
         telemetry.WithMetrics(metrics =>
         {
             metrics.AddMeter(
@@ -61,9 +42,6 @@ internal sealed class Telemetry(IConfiguration configuration, Uri? collector)
                 "Microsoft.AspNetCore.MemoryPool",
                 "System.Runtime"
             );
-
-            // The SDK allocates 140 KB at once for the 2,000 series that a metric may have. Most metrics have fewer than 30.
-            metrics.AddView(instrument => HasManySeries(instrument.Name) ? null : new MetricStreamConfiguration { CardinalityLimit = 50 });
             metrics.AddPrometheusExporter();
             if (metricsExporter is not null)
                 metrics.AddOtlpExporter(Metrics, metricsExporter);

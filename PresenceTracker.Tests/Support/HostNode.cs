@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using OpenTelemetry.Metrics;
 using PresenceTracker.Host;
+using PresenceTracker.Host.Monitoring;
 
 namespace PresenceTracker.Tests.Support;
 
@@ -44,13 +45,13 @@ internal sealed class HostNode : WebServer
     private static void IgnoreOtherNodes(IServiceCollection services, AsyncLocal<bool> isStarting)
     {
         object? ownNode = null;
-        services.ConfigureOpenTelemetryMeterProvider(metrics =>
-            metrics.AddView(instrument =>
+        services.AddSingleton(
+            new MetricView(instrument =>
             {
                 var node = instrument.Meter.Tags?.FirstOrDefault(tag => tag.Key == "node").Value;
                 if (isStarting.Value)
                     ownNode ??= node;
-                return node is null || node.Equals(ownNode) ? null : MetricStreamConfiguration.Drop;
+                return node is null || node.Equals(ownNode) ? MetricView.Default.Configure(instrument) : MetricStreamConfiguration.Drop;
             })
         );
     }

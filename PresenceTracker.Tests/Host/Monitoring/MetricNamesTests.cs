@@ -79,10 +79,12 @@ public sealed partial class MetricNamesTests
         await a.PutAsync("room:1", "alice");
         await Expect.UntilAsync(() => b.Tracker.IsOnline("alice"), "the presence to be replicated");
 
-        var series = (await b.Http.GetStringAsync("metrics")).Split('\n').Where(line => Regex.IsMatch(line, "[{,](peer|shard)=\""));
+        var metrics = await b.Http.GetStringAsync("metrics");
+        var series = metrics.Split('\n').Where(line => Regex.IsMatch(line, "[{,](peer|shard)=\""));
 
+        Assert.DoesNotContain($"node=\"{a.Tracker.Self.Address}\"", metrics, StringComparison.Ordinal);
         Assert.NotEmpty(series);
-        Assert.All(series, line => Assert.True(Telemetry.HasManySeries(line.Replace('_', '.'))));
+        Assert.All(series, line => Assert.True(MetricView.HasManySeries(line.Replace('_', '.'))));
     }
 
     // Applies the naming rule that the metrics reference describes.
