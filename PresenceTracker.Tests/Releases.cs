@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests;
 internal static class Releases
 {
     /// <summary>The latest release, which must form one cluster with the current code.</summary>
-    public const string Previous = "0.13.0";
+    public const string Previous = "0.14.0";
 
     /// <returns>A tar stream of the Host's assemblies.</returns>
     public static Stream OpenHost(string version) =>

@@ -1,5 +1,5 @@
 # Three nodes that discover each other through DNS. See docs/operations/kubernetes.md.
-# 1. Run docker build -t presence-tracker:0.14.0 . and push the image to a registry that your cluster can reach.
+# 1. Run docker build -t presence-tracker:0.15.0 . and push the image to a registry that your cluster can reach.
 # 2. kubectl create secret generic presence --from-literal=api-key="$(openssl rand -base64 32)" --from-literal=token="$(openssl rand -base64 32)"
 # 3. kubectl apply -f packaging/kubernetes.yaml
 apiVersion: v1
@@ -48,7 +48,7 @@ spec:
       containers:
         - name: presence
           # Add your registry name. Use a new tag for each release, or an upgrade keeps running the old image.
-          image: presence-tracker:0.14.0
+          image: presence-tracker:0.15.0
           imagePullPolicy: IfNotPresent
           ports: [{ name: http, containerPort: 5000 }, { name: node, containerPort: 4053 }]
           # A starting point; see docs/operations/scaling.md. There is no CPU limit, because throttling delays heartbeats.

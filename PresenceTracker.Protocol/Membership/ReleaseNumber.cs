@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// </summary>
 internal static class ReleaseNumber
 {
-    public const uint Own = 14;
+    public const uint Own = 15;
 
     public const uint Previous = Own - 1;
 

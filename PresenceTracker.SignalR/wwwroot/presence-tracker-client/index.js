@@ -3898,7 +3898,7 @@ var ScrollingList = class extends Unproxied {
 };
 
 // <stdin>
-var VERSION = "0.14.0";
+var VERSION = "0.15.0";
 export {
   ConnectionLostError,
   CountsView,
