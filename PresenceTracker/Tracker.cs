@@ -52,7 +52,7 @@ public sealed partial class Tracker
         _leases = new LeaseForwarding(runtime, _shards);
         _leaseHandover = new LeaseHandoverRequests(runtime);
         _reauthorizations = new ReauthorizationRequests(runtime, _leases);
-        _removals = new RemovalRequests(runtime, _leases);
+        _removals = new RemovalRequests(runtime);
         _check = new RequestCheck(runtime.Settings);
     }
 

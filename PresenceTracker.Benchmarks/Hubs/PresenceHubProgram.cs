@@ -52,10 +52,8 @@ internal static class PresenceHubProgram
         var signalR = builder.Services.AddSignalR().AddPresence();
         if (kind == OursWithRooms)
             RoomsHub.AddTo(signalR);
-#if !RELEASE_0_13
         if (kind == OursWithStates)
             StatesHub.AddTo(signalR);
-#endif
         if (kind == OursWithOnlineList)
         {
             signalR.AddPresenceBackplane();
@@ -70,10 +68,8 @@ internal static class PresenceHubProgram
         await using var app = builder.Build();
         if (kind == OursWithRooms)
             app.MapHub<RoomsHub>(RoomsPath);
-#if !RELEASE_0_13
         else if (kind == OursWithStates)
             app.MapHub<StatesHub>(RoomsPath);
-#endif
         else
             app.MapPresenceHub(RoomsPath);
         MapPages(app);

@@ -98,11 +98,7 @@ internal sealed class HubProcess : IAsyncDisposable
 
     private static async Task<HubProcess> StartHostAsync(string host, string[] arguments, Action<ProcessStartInfo> configure, int? core)
     {
-#if RELEASE_0_13
-        string[] store = [];
-#else
         string[] store = arguments.Contains("--store") ? [] : ["--store", "none"];
-#endif
         var start = DotnetCommand.Of([host, "--urls", "http://127.0.0.1:0", "--node-port", "0", .. store, .. arguments], core);
         configure(start);
         var process = Process.Start(start)!;

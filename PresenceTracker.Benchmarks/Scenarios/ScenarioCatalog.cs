@@ -37,10 +37,8 @@ internal static class ScenarioCatalog
             new SubscriptionsScenario(),
             new HubScenario(withPeers, isBrief),
             new RoomsScenario(),
-#if !RELEASE_0_13
             new RoomStatesScenario(),
             new LobbiesScenario(),
-#endif
             new CursorsScenario(withPeers, isBrief),
             new OrdinaryLoadScenario(withPeers),
             new MassLoginScenario(),

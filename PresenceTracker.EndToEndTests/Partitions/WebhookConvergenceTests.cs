@@ -264,7 +264,6 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
             return isSettled ? null : string.Join('\n', registries);
         });
 
-    // A lease ends with a Host of the previous release, so each Host has a user of its own.
     private async Task TrackInvisibleAsync(int host)
     {
         var path = WebServer.PathOf(InvisibleRoom, $"ghost-{host}", "?lease=10m&invisible=true");

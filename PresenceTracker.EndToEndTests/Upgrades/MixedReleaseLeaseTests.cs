@@ -61,7 +61,7 @@ public sealed class MixedReleaseLeaseTests
     public async Task A_rolling_upgrade_loses_no_lease()
     {
         using var older = HostFolder.OfRelease(Releases.Previous);
-        await using var cluster = await HostCluster.StartAsync(3, older, "--lease-handover");
+        await using var cluster = await HostCluster.StartAsync(3, older);
         string[] keys = [.. Enumerable.Range(10, 60).Select(number => $"user{number}")];
         foreach (var (index, key) in keys.Index())
         {

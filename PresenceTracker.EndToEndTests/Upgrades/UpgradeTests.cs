@@ -24,7 +24,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         // so it allows for a slow machine with a longer leave grace. The long form keeps the default.
         var grace = LongTests.AreOn ? "" : ", leave-grace = 6 s";
         await File.WriteAllTextAsync(older.PathOf("node.conf"), $"presence {{ overlay.full-mesh-limit = 2{grace} }}");
-        await using var cluster = await HostCluster.StartAsync(3, older, "--lease-handover", "--config", older.PathOf("node.conf"));
+        await using var cluster = await HostCluster.StartAsync(3, older, "--config", older.PathOf("node.conf"));
         await cluster.Hosts[0].PutAsync(Room, LeasedKey, Lease);
         await using var balancer = new Balancer(cluster.Hosts.Select(host => host.Url));
         await using var crowd = await DotnetCrowd.OpenAsync(balancer.Url, Users);

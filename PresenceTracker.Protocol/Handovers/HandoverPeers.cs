@@ -12,10 +12,7 @@ internal sealed class HandoverPeers(Func<IEnumerable<(NodeRecord Record, MemberS
     public IEnumerable<(NodeRecord Record, MemberState State)> Staying =>
         nodes().Where(node => !node.Record.HasWithdrawn && !_declining.Contains(node.Record.Node));
 
-    /// <summary>
-    /// The nodes to offer leases to, best first. One without the option comes last: it declines, unless it runs 0.13. A rolling restart
-    /// stops the newest node last, if at all.
-    /// </summary>
+    /// <summary>The nodes to offer leases to, best first. A rolling restart stops the newest node last, if at all.</summary>
     public IEnumerable<NodeId> Receivers =>
         from node in Staying
         where node.State != MemberState.Down

@@ -6,8 +6,7 @@ namespace PresenceTracker.Protocol.Leases;
 /// One caller's catch-up with its peers. <see cref="LeasesPart"/> sends it to the shards, and reports each peer to the caller as soon as
 /// all of them are done with that peer. A slow peer thus delays nothing that concerns the others.
 /// </summary>
-/// <param name="topics">Null for all topics.</param>
-internal sealed class CatchUpRequest(UnresponsivePeers unresponsive, List<NodeId> peers, IEnumerable<string>? topics)
+internal sealed class CatchUpRequest(UnresponsivePeers unresponsive, List<NodeId> peers, IEnumerable<string> topics)
 {
     private readonly SortedDictionary<NodeId, (int PendingShards, bool IsBehind)> _pending = [];
     private readonly List<(NodeId Peer, bool IsBehind)> _done = [];
@@ -22,15 +21,9 @@ internal sealed class CatchUpRequest(UnresponsivePeers unresponsive, List<NodeId
     public TimeSpan AnswerWait { get; private set; }
 
     /// <summary>Returns a step for each group of peers that is done. Each must be executed before the next is taken.</summary>
-    /// <param name="topics">Null for all topics.</param>
-    /// <param name="among">Null for all peers.</param>
-    public static IEnumerable<WriteStep.CatchUp> Steps(
-        UnresponsivePeers unresponsive,
-        IEnumerable<string>? topics,
-        List<NodeId>? among = null
-    )
+    public static IEnumerable<WriteStep.CatchUp> Steps(UnresponsivePeers unresponsive, IEnumerable<string> topics)
     {
-        var request = new CatchUpRequest(unresponsive, [.. unresponsive.Others.Where(peer => among?.Contains(peer) != false)], topics);
+        var request = new CatchUpRequest(unresponsive, [.. unresponsive.Others], topics);
         for (var pending = request.Peers.Count; pending > 0; )
         {
             var step = new WriteStep.CatchUp(request);
@@ -47,8 +40,7 @@ internal sealed class CatchUpRequest(UnresponsivePeers unresponsive, List<NodeId
         _wait = wait;
         if (!_hasBegun)
         {
-            var ofTopics = shardCount == 0 ? [] : topics?.Select(topic => StableHash.ShardOf(topic, shardCount)).Distinct();
-            var shards = (ofTopics ?? Enumerable.Range(0, shardCount)).ToList();
+            var shards = shardCount == 0 ? [] : topics.Select(topic => StableHash.ShardOf(topic, shardCount)).Distinct().ToList();
             (_hasBegun, AnswerWait) = (true, answerWait);
             peers.ForEach(peer => _pending[peer] = (shards.Count, false));
             shards.ForEach(shard => context.Tell(Part.Shard0 + shard, this));

@@ -12,9 +12,6 @@ internal sealed record NodeRecord(NodeId Node, ulong Refutation, ImmutableArray<
     /// <summary>The node's <see cref="ReleaseNumber"/>.</summary>
     public uint Release { get; init; } = ReleaseNumber.Own;
 
-    /// <summary>Whether the node replicates the states of rooms and answers their claims. A node of 0.13 does neither.</summary>
-    internal bool HasRooms => Release > 13;
-
     /// <summary>Whether the node has withdrawn its presences: see <see cref="MembershipInput.WithdrawalRequested"/>. Never reset.</summary>
     public bool HasWithdrawn { get; init; }
 

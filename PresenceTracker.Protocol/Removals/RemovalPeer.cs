@@ -5,16 +5,12 @@ namespace PresenceTracker.Protocol.Removals;
 /// <summary>What <see cref="RemovalsPart"/> knows about another process, until membership removes it.</summary>
 internal sealed class RemovalPeer(NodeRecord record, LeaseStamp metAt)
 {
-    private const uint FirstReleaseWithRecords = 14;
-
     public NodeId Node { get; set; } = record.Node;
 
     public LeaseStamp MetAt => metAt;
 
     /// <summary>Also true once it has been removed.</summary>
     public bool IsDown { get; set; }
-
-    public bool ReadsRecords { get; } = Reads(record);
 
     /// <summary>The id under which a removal has marked it as unresponsive; null if it has answered since.</summary>
     public NodeId? SilentAs { get; set; }
@@ -32,7 +28,4 @@ internal sealed class RemovalPeer(NodeRecord record, LeaseStamp metAt)
 
     /// <summary>Supplies the counts for a repeated request.</summary>
     public RemovalMessage.RemovalAnswer? LastAnswer { get; set; }
-
-    /// <summary>False for a node of 0.13, which must be sent the ids of its presences instead.</summary>
-    public static bool Reads(NodeRecord record) => record.Release >= FirstReleaseWithRecords;
 }

@@ -30,7 +30,7 @@ internal sealed class RemovalSender(
 
         var number = _log.Add(request.Record, now);
         var call = _calls[number] = new WaitingCall(request, now, clock.Next());
-        call.Awaited.AddRange(peers.Values.Where(peer => peer.ReadsRecords && !unresponsive.IsUnreachable(peer.Node)));
+        call.Awaited.AddRange(peers.Values.Where(peer => !unresponsive.IsUnreachable(peer.Node)));
         SendToIdlePeers(context);
         if (peers.Count > 0)
             context.Schedule(new RemovalInput.WaitOver(number), options.AnswerWait);
@@ -44,7 +44,7 @@ internal sealed class RemovalSender(
             // The holder of a listed presence can change the result, so it is waited for even if it is suspect or silent.
             var holders = call.OfOthers.Select(one => PeerOf(one.Presence)).OfType<RemovalPeer>().Except(call.Awaited).ToList();
             if (!call.HasTimedOut)
-                call.Awaited.AddRange(holders.Where(peer => peer is { ReadsRecords: true, IsDown: false } && peer.Acknowledged < number));
+                call.Awaited.AddRange(holders.Where(peer => !peer.IsDown && peer.Acknowledged < number));
             CompleteIfDone(number, context);
         }
     }
@@ -72,7 +72,7 @@ internal sealed class RemovalSender(
     {
         peer.InFlight = null;
         _log.ForgetExpired(context.Now);
-        if (!peer.ReadsRecords || peer.IsDown || _log.After(peer.Acknowledged, options.MessageBytesMax) is not [_, ..] due)
+        if (peer.IsDown || _log.After(peer.Acknowledged, options.MessageBytesMax) is not [_, ..] due)
         {
             // No answer will come that could clear the mark.
             ClearSilence(peer);
@@ -150,7 +150,7 @@ internal sealed class RemovalSender(
         if (_log.IsFull && _calls.GetValueOrDefault(_log.First)?.Awaited.Count > 0)
             return false;
 
-        if (_log.IsFull && peers.Values.Any(peer => peer.ReadsRecords && peer.Acknowledged < _log.First))
+        if (_log.IsFull && peers.Values.Any(peer => peer.Acknowledged < _log.First))
             context.Execute(new LeaseEffect.ReportLeaseEndsDropped(1));
         return true;
     }
@@ -187,7 +187,7 @@ internal sealed class RemovalSender(
             return;
         }
 
-        var lacking = peers.Values.Where(peer => peer.ReadsRecords ? peer.Acknowledged < number : peer.IsDown).ToList();
+        var lacking = peers.Values.Where(peer => peer.Acknowledged < number).ToList();
         var isStillListed = ofOthers.Exists(one => one.Fate == RemovalFate.Elsewhere && lacking.Contains(PeerOf(one.Presence)!));
         completed(new RemovalOutcome(count, [.. lacking.Select(peer => peer.Node).Order()], isStillListed));
     }

@@ -77,7 +77,7 @@ internal sealed class RemovalsPart
     public void RememberMissed(HolderCall call, IEnumerable<(NodeId Holder, PresenceId Id)> unanswered, IPartContext context)
     {
         var records = unanswered
-            .Where(one => Find(one.Holder) is { ReadsRecords: true })
+            .Where(one => Find(one.Holder) is not null)
             .Select(one => new RemovalFilter(one.Id.Topic, one.Id.Key, one.Id.Owner))
             .Select(filter => new RemovalCall(filter, Disconnects: call.Action == HolderAction.Disconnect, call.Text, call.Began))
             .ToList();
@@ -131,10 +131,7 @@ internal sealed class RemovalsPart
     private void OnLost(RemovalPeer lost, IPartContext context)
     {
         lost.IsDown = true;
-        var preferred = _peers
-            .TakeWhile(peer => peer.Key < _processId)
-            .Select(peer => peer.Value)
-            .Where(peer => peer is { ReadsRecords: true, IsDown: false });
+        var preferred = _peers.TakeWhile(peer => peer.Key < _processId).Select(peer => peer.Value).Where(peer => !peer.IsDown);
         var lastHeir = preferred.OrderBy(peer => peer.MetAt).ElementAtOrDefault(Heirs - 1);
         if (_copies.TakeOrphans(isHeir: receivedAt => !(lastHeir?.MetAt < receivedAt)) is [_, ..] orphans)
             _sender.Inherit(orphans, context);

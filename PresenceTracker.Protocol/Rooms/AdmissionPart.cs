@@ -35,8 +35,7 @@ internal sealed class AdmissionPart(NodeDirectory directory, Func<string, TopicV
     private ulong _clock = directory.Self.Incarnation.ProcessId >> 24;
 
     // A node that has withdrawn admits nobody.
-    private IEnumerable<NodeId> Peers =>
-        directory.Staying.Where(node => node.State != MemberState.Down && node.Record.HasRooms).Select(node => node.Record.Node);
+    private IEnumerable<NodeId> Peers => directory.Staying.Where(node => node.State != MemberState.Down).Select(node => node.Record.Node);
 
     public void Receive(object message, IPartContext context)
     {

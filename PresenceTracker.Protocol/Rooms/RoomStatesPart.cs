@@ -75,7 +75,6 @@ internal sealed class RoomStatesPart
             case SweepDue(var at) when at == _sweepAt:
                 Sweep(context);
                 break;
-            case MembershipEffect.NodeUp(var record) when !record.HasRooms:
             case SweepDue or GossipEffect.BecameSynced or RoomLoading.PeriodEnded or UnacknowledgedWrites.Overdue:
                 break;
             default:

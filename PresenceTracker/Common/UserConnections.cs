@@ -1,19 +1,15 @@
 namespace PresenceTracker;
 
 /// <summary>
-/// Encodes commands for all connections of a user on a node (disconnect, reauthorize, sign out) as placeholder presences, whose key is the
+/// Encodes commands for all connections of a user on a node (reauthorize, sign out) as placeholder presences, whose key is the
 /// user id and whose owner id names the command. They are never tracked: they travel in the request that asks a node to disconnect a list
 /// of presences, so they need no message of their own.
 /// </summary>
 internal static class UserConnections
 {
     // These cannot collide with a real owner id, which always contains a colon.
-    private const string DisconnectOwner = "user";
     private const string ReauthorizeOwner = "rights";
     private const string SignOutPrefix = "out-";
-
-    /// <summary>Returns the placeholder that asks the node to close the user's connections.</summary>
-    public static Presence ToDisconnect(NodeId node, string userId) => Placeholder(node, userId, DisconnectOwner);
 
     /// <summary>Returns the placeholder that asks the node to authorize the user's subscriptions again.</summary>
     public static Presence ToReauthorize(NodeId node, string userId) => Placeholder(node, userId, ReauthorizeOwner);
@@ -25,8 +21,6 @@ internal static class UserConnections
     /// <returns>Null if this is not a request to sign out.</returns>
     public static string? SignInIdOf(PresenceId id) =>
         id.Owner.StartsWith(SignOutPrefix, StringComparison.Ordinal) && !id.Owner.Contains(':') ? id.Owner[SignOutPrefix.Length..] : null;
-
-    public static bool IsDisconnect(PresenceId id) => id.Owner == DisconnectOwner;
 
     public static bool IsReauthorize(PresenceId id) => id.Owner == ReauthorizeOwner;
 

@@ -104,7 +104,7 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
     }
 
     // Does not fail if the node stops, because the call may have nothing left to end.
-    public async Task CatchUpAsync(WriteStep.CatchUp step, CancellationToken cancellationToken)
+    private async Task CatchUpAsync(WriteStep.CatchUp step, CancellationToken cancellationToken)
     {
         var completed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var stopRegistration = runtime.WhenTerminated(_ => completed.TrySetResult());

@@ -6,10 +6,8 @@ using PresenceTracker.Protocol.Removals;
 namespace PresenceTracker.Leases;
 
 /// <summary>Passes callers' removals by key or owner, and their kicks, to <see cref="RemovalsPart"/>. Thread-safe.</summary>
-internal sealed class RemovalRequests(NodeRuntime runtime, LeaseForwarding forwarding)
+internal sealed class RemovalRequests(NodeRuntime runtime)
 {
-    private readonly OlderPeerRemovals _olderPeers = new(runtime, forwarding);
-
     public async Task<RemovalOutcome> RemoveAsync(RemovalFilter filter, bool disconnect, string reason)
     {
         // No presence has such a name, and the peers could not decode it.
@@ -18,8 +16,7 @@ internal sealed class RemovalRequests(NodeRuntime runtime, LeaseForwarding forwa
             return RemovalOutcome.None;
 
         var record = new RemovalCall(filter, disconnect, reason, runtime.LeaseClock.Next());
-        var outcomes = await Task.WhenAll(SendAsync(record), _olderPeers.RemoveAsync(record)).ConfigureAwait(false);
-        return RemovalOutcome.Sum(outcomes);
+        return await SendAsync(record).ConfigureAwait(false);
     }
 
     private static bool Fits(string? name, int bytesMax) => name is null || (name != "" && Encoding.UTF8.GetByteCount(name) <= bytesMax);

@@ -17,8 +17,8 @@ namespace PresenceTracker.Security;
 /// <param name="system">The start of a node's Akka.NET address: <c>protocol://system@</c>.</param>
 internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, TimeProvider time, ILogger log)
 {
-    // A peer on .NET 10, as 0.13 can be, rejects our certificate only after the handshake has completed on this side, by closing the
-    // connection. A peer that accepts it sends nothing, so we can only wait.
+    // A peer on Windows rejects our certificate only after the handshake has completed on this side (dotnet/runtime#63676). A peer that
+    // accepts it sends nothing, so we can only wait.
     private static readonly TimeSpan RejectionTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly LogThrottle _logThrottle = new(time);
@@ -78,7 +78,7 @@ internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, Time
         }
         catch (AuthenticationException failure) when (clientCertificate is not null)
         {
-            // A peer on .NET 11 rejects our certificate during the handshake, with an alert that names no reason.
+            // A peer on Linux rejects our certificate during the handshake, with an alert that names no reason.
             error ??= $"{failure.GetBaseException().Message}, possibly because {DistrustOf(clientCertificate)}";
         }
         catch (Exception failure) when (failure is not OperationCanceledException)

@@ -71,13 +71,6 @@ internal sealed class NodeEvents
             }
         }
 
-        // Kick users before connections: a client whose connection is closed may reconnect at once, and must not be kicked again by its
-        // user id.
-        foreach (var id in call.Ids.Where(UserConnections.IsDisconnect))
-        {
-            RemoveUser(id.Key, call.Text);
-        }
-
         foreach (var connection in call.Ids.Select(id => id.Owner).Where(Owner.ConnectionOwner.IsId).Distinct())
         {
             Raise(ConnectionRemoved, nameof(ConnectionRemoved), Owner.ConnectionOwner.Of(connection).ConnectionId, call.Text);

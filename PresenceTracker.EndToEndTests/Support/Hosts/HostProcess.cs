@@ -283,7 +283,7 @@ internal sealed record HostProcessOptions(int HttpPort, int NodePort, string[] S
         string[] nodePort = UsesDefaultNodePort ? [] : ["--node-port", $"{NodePort}"];
         string[] advertised = PublicPort is { } port ? ["--node-public-port", $"{port}"] : [];
         string[] token = Namespace is null || Sets("token") ? [] : ["--token", "the token of the test cluster"];
-        string[] store = UsesDefaultStore || Sets("store") || Program != CurrentProgram ? [] : ["--store", "none"];
+        string[] store = UsesDefaultStore || Sets("store") ? [] : ["--store", "none"];
         string[] namespacePrefix = Namespace is null ? [] : ["netns", "exec", Namespace, "dotnet", Program, "--node-host", listen];
         return
         [

@@ -40,7 +40,7 @@ internal sealed record MemberEntry(string Id, Presence Shown, Meta Meta, RoomPla
     public static MemberEntry Of(Presence presence, bool isPerConnection)
     {
         var meta = presence.Meta;
-        var place = presence.Place.IsSet ? presence.Place : PreviousReleasePlace.TakeFrom(ref meta);
+        var place = presence.Place;
         var id = IsSplit(presence.Key, isPerConnection) ? (Owner.Of(presence) as Owner.ConnectionOwner)?.ConnectionId : null;
 
         // A presence without a place is the last of its second, and its meta loses.

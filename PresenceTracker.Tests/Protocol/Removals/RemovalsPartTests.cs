@@ -96,18 +96,6 @@ public sealed class RemovalsPartTests : IPartContext
         Assert.Equal(LeaseViolation.MalformedAnswer, Assert.Single(_effects.OfType<LeaseEffect.ReportViolation>()).Violation);
     }
 
-    [Fact]
-    public void A_node_of_the_previous_release_is_sent_no_record()
-    {
-        Notify(new MembershipEffect.NodeRemoved(Peer.Node, LeaveReason.NodeLeft));
-        Notify(new MembershipEffect.NodeUp(Peer with { Release = 13 }));
-
-        Kick(1);
-
-        Assert.Empty(Sent);
-        Assert.Empty(Assert.Single(_outcomes)!.Unanswered);
-    }
-
     [Theory]
     [InlineData(false, 1)]
     [InlineData(true, 0)]

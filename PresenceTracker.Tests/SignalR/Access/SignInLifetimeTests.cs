@@ -165,7 +165,7 @@ public sealed class SignInLifetimeTests : BrowserTestBase
         }
     }
 
-    /// <summary>A token's sign-out, or one on a node of 0.13, names only the user and the claim.</summary>
+    /// <summary>A token's sign-out names only the user and the claim.</summary>
     [Fact]
     public async Task A_sign_out_by_the_sid_claim_ends_the_cookie_that_has_it()
     {

@@ -191,34 +191,4 @@ public sealed class RoomMemberTests : GuestsTest
         Assert.Equal("Ann", app.Tracker.GetByKey(LobbyTopic, "ann").Single().Meta.As<Guest>()!.Name);
         Assert.Equal([ann.Connection.ConnectionId!], app.Tracker.GetConnectionIds(LobbyTopic, "ann"));
     }
-
-    [Theory]
-    [InlineData("\"presence_order\":[9223372036854775807,0]")]
-    [InlineData("\"presence_order\":[-1,0]")]
-    [InlineData("\"presence_order\":[1.5,0]")]
-    [InlineData("\"presence_order\":[]")]
-    [InlineData("\"nested\":{\"presence_order\":[1,0]}")]
-    [InlineData("\"a\\\"presence_order\":[1,0]")]
-    public async Task A_presence_with_an_odd_order_field_is_a_member_like_any_other(string field)
-    {
-        var app = await StartAsync();
-        var ann = await EnterAsync(app, "Ann", "Ann");
-
-        await app.Tracker.TrackAsync(LobbyTopic, "bot", Owner.Lease(TimeSpan.FromHours(1)), Metas.Parse($"{{\"name\":\"Bot\",{field}}}"));
-        await ann.ReceivesAsync("lobby +Bot = Ann,Bot");
-
-        await EnterAsync(app, "Abe", "Ann,Bot,Abe");
-    }
-
-    [Fact]
-    public async Task An_absurd_join_time_does_not_disturb_the_order_of_later_members()
-    {
-        var app = await StartAsync();
-        var absurd = Metas.Parse("""{"name":"Bot","presence_order":[99999999999999,999999999]}""");
-        await app.Tracker.TrackAsync(LobbyTopic, "bot", Owner.Lease(TimeSpan.FromHours(1)), absurd);
-
-        await EnterAsync(app, "Zoe", "Zoe,Bot");
-
-        await EnterAsync(app, "Abe", "Zoe,Abe,Bot");
-    }
 }

@@ -43,18 +43,6 @@ public sealed class RoomMetaTests : GuestsTest
         Assert.Matches(@"member in room lobby.*\$\.name", (await _log.NextAsync()).Item2);
     }
 
-    [Fact]
-    public async Task A_member_of_the_previous_release_keeps_its_place_and_loses_the_order_field()
-    {
-        var app = await StartAsync();
-        var ann = await EnterAsync(app, "Ann", "Ann");
-
-        var meta = Metas.Parse("""{"name":"Zoe","presence_order":[1700000000000,0]}""");
-        await app.Tracker.TrackAsync(LobbyTopic, "zoe", Owner.Connection("older"), meta);
-
-        await ann.ReceivesAsync("lobby +Zoe = Zoe,Ann");
-    }
-
     private async Task<HubApp> StartWithAsync<TMeta>(HubApp? first = null) =>
         DisposeAfterTest(
             await HubApp.StartInMemoryAsync(
