@@ -20,6 +20,8 @@ public sealed partial class Tracker
     /// <summary>Whether this node has a store and cannot use it at the moment. Presences are not affected.</summary>
     internal bool IsStoreFailing => _runtime.StoreHealth.IsFailing;
 
+    internal HandlerOutages HandlerOutages { get; } = new();
+
     /// <summary>Whether <see cref="PresenceTrackerOptions.WaitForPeers"/> keeps this node unready, which can last indefinitely.</summary>
     internal bool IsWaitingForPeers => _runtime.PeerWait.IsWaiting && !Lifecycle.Synced.IsCompleted;
 

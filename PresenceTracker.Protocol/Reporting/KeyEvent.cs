@@ -14,6 +14,9 @@ internal readonly record struct KeyEvent(PresenceEvent Change, bool ChangesKey, 
     /// <summary>Whether it has waited behind an event whose retries ran out, so that a handler gets it only once.</summary>
     internal bool IsLastAttempt { get; init; }
 
+    /// <summary>Whether other events wait for this one, so that its retries end if it keeps failing while the handler works.</summary>
+    internal bool MayBeDropped { get; init; }
+
     internal Presence Presence => Change.Presence;
 
     internal bool IsLeave => Change.Kind == PresenceEventKind.Left;

@@ -4,12 +4,9 @@ namespace PresenceTracker.Protocol.Reporting;
 /// The events of one shard that wait for a handler's retry. Each batch starts with the failed event of each key. The key's later events
 /// stay here until that one is delivered or dropped, so they take no room in a batch, and other keys' events pass them.
 /// </summary>
-/// <param name="isOverLimit">Whether too many events are waiting. Those of each key are then merged.</param>
+/// <param name="isOverLimit">Whether the waiting events take too much memory. Those of each key are then merged.</param>
 internal sealed class WaitingEvents(Func<WaitingEvents, bool> isOverLimit)
 {
-    /// <summary>With this many failing keys, no further event is attempted. That spares a database that is down their retries.</summary>
-    public const int KeysMax = 500;
-
     private readonly LookupTable<(string Topic, string Key), FailingKey> _byKey = new();
     private readonly List<FailingKey> _keys = [];
     private readonly List<FailingKey> _unmerged = [];
@@ -24,7 +21,8 @@ internal sealed class WaitingEvents(Func<WaitingEvents, bool> isOverLimit)
     /// <summary>Starts a batch, which must be followed by <see cref="Complete"/> unless it stays empty.</summary>
     public List<KeyEvent> BeginBatch()
     {
-        List<KeyEvent> batch = [.. _next];
+        var isFull = !MakeRoom();
+        var batch = _next.ConvertAll(next => isFull || HasLater(next) ? next with { MayBeDropped = true } : next);
         _next.Clear();
         Account(batch, sign: -1);
         return batch;
@@ -34,14 +32,12 @@ internal sealed class WaitingEvents(Func<WaitingEvents, bool> isOverLimit)
     /// <returns>Whether the batch can take a new event.</returns>
     public bool MakeRoom()
     {
-        if (_keys.Count == 0)
+        if (_keys.Count == 0 || !isOverLimit(this))
             return true;
-        if (!isOverLimit(this))
-            return _keys.Count < KeysMax;
 
         _unmerged.ForEach(Merge);
         _unmerged.Clear();
-        return _keys.Count < KeysMax && !isOverLimit(this);
+        return !isOverLimit(this);
     }
 
     /// <summary>Adds a new event to the batch, unless it must wait for an earlier one of its key.</summary>
@@ -58,7 +54,7 @@ internal sealed class WaitingEvents(Func<WaitingEvents, bool> isOverLimit)
     }
 
     /// <param name="postponed">The events of the batch that must be attempted again.</param>
-    /// <param name="dropped">Those whose retries have run out. Each later event of their keys gets only one attempt.</param>
+    /// <param name="dropped">Those whose retries have run out. Their keys' later events get one attempt each, except the last.</param>
     public void Complete(IReadOnlyList<KeyEvent> postponed, IReadOnlyList<KeyEvent> dropped)
     {
         if (postponed.Count == 0 && _keys.Count == 0)
@@ -68,7 +64,9 @@ internal sealed class WaitingEvents(Func<WaitingEvents, bool> isOverLimit)
         foreach (var key in _keys.Where(key => !failed.Contains(key.Id)))
         {
             _byKey.Remove(key.Id);
-            _next.AddRange(exhausted.Contains(key.Id) ? key.Later.Select(next => next with { IsLastAttempt = true }) : key.Later);
+            var isExhausted = exhausted.Contains(key.Id);
+            _next.AddRange(key.Later.SkipLast(1).Select(next => isExhausted ? next with { IsLastAttempt = true } : next));
+            _next.AddRange(key.Later.TakeLast(1));
         }
 
         _keys.RemoveAll(key => !failed.Contains(key.Id));
@@ -77,7 +75,7 @@ internal sealed class WaitingEvents(Func<WaitingEvents, bool> isOverLimit)
         {
             if (!_byKey.TryGet(events.Key, out var key))
                 _keys.Add(_byKey[events.Key] = key = new FailingKey(events.Key));
-            _next.Add(events.First());
+            _next.Add(events.First() with { MayBeDropped = false });
             key.Later.InsertRange(0, events.Skip(1));
             OnAdded(key, events);
         }
@@ -91,6 +89,8 @@ internal sealed class WaitingEvents(Func<WaitingEvents, bool> isOverLimit)
     }
 
     private static (string Topic, string Key) KeyOf(KeyEvent next) => (next.Presence.Topic, next.Presence.Key);
+
+    private bool HasLater(KeyEvent next) => _byKey.TryGet(KeyOf(next), out var key) && key.Later.Count > 0;
 
     private void OnAdded(FailingKey key, IEnumerable<KeyEvent> events)
     {

@@ -1,181 +1,213 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
-using PresenceTracker.Diagnostics;
 using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Handlers;
 
 /// <summary>
-/// Calls one handler, and retries a call that throws on a webhook's <see cref="RetrySchedule"/>. Only the later events of the same key wait
-/// for a retry, so that an event on which the handler always throws does not block a shard. Thread-safe.
+/// Passes batches of events to one handler, in any scope. An event whose call is slow or fails continues in the background, and counts as
+/// postponed until a later batch collects its outcome. Only the later events of the same key wait for it. Thread-safe.
 /// </summary>
-internal sealed class HandlerCalls(IPresenceHandler handler, TimeProvider time, ILogger logger) : IEventReceiver
+internal sealed class HandlerCalls : IEventReceiver
 {
-    private readonly LogThrottle _traces = new(time);
-    private readonly ReportedPresences _reported = new();
-    private readonly ConcurrentDictionary<(string Topic, string Key), Retry> _retries = [];
-    private long _deliveredCount;
+    // Beyond this many slow calls, further events wait for one to end.
+    private const int ConcurrentCallsMax = 4_096;
 
-    private enum Outcome
+    private static readonly TimeSpan PauseIfAllWait = TimeSpan.FromMilliseconds(250);
+
+    private readonly IPresenceHandler _handler;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly EventAttempts _attempts;
+    private readonly CallPace _pace;
+    private readonly ReportedPresences _reported = new();
+    private readonly ConcurrentDictionary<(string Topic, string Key), PendingEvent> _pending = [];
+
+    // The states that were delivered after their batch had returned, and that the reporter will therefore send again.
+    private readonly ConditionalWeakTable<Presence, StrongBox<PresenceEventKind>> _lateStates = [];
+
+    public HandlerCalls(IPresenceHandler handler, Tracker tracker, ILogger logger)
     {
-        Delivered,
-        Postponed,
-        Dropped,
+        _handler = handler;
+        _time = tracker.SystemClock;
+        _logger = logger;
+        Name = ScopedHandler.TypeOf(handler).Name;
+        _pace = new CallPace(_time);
+        _attempts = new EventAttempts(handler, Name, new HandlerHealth(Name, tracker.HandlerOutages, logger), _time, logger);
     }
 
-    public long DeliveredCount => Volatile.Read(ref _deliveredCount);
+    public long DeliveredCount => _attempts.DeliveredCount;
 
-    public string Name { get; } = ScopedHandler.TypeOf(handler).Name;
+    public string Name { get; }
 
     /// <summary>Whether <see cref="RetryNow"/> has found an event on which the handler had thrown.</summary>
     public bool HadRetriesAtStop { get; private set; }
 
-    private TimeSpan Now => time.GetElapsedTime(0);
+    /// <summary>Completes when the calls and retries that are in the background now have ended.</summary>
+    public Task BackgroundCalls => Task.WhenAll(_pending.Values.Select(pending => pending.Outcome));
 
-    /// <summary>Attempts each event of one shard that is due. If all must wait, pauses briefly, so that the caller can loop.</summary>
-    public Task<BatchResult> HandleAsync(IReadOnlyList<HandlerEvent> events, CancellationToken cancellationToken) =>
-        DeliverAsync(events, next => AttemptUnlessCanceledAsync(next, cancellationToken), cancellationToken);
+    /// <summary>Offers the events of one shard. If none is new or done, pauses briefly, so that the caller can loop.</summary>
+    public async Task<BatchResult> HandleAsync(IReadOnlyList<HandlerEvent> events, CancellationToken cancellationToken)
+    {
+        List<int> postponed = [];
+        List<int> dropped = [];
+        HashSet<(string, string)> waitingKeys = [];
+        var hasNewKey = false;
+        for (var index = 0; index < events.Count; index++)
+        {
+            var next = events[index];
+            var mustWait = waitingKeys.Count > 0 && waitingKeys.Contains(KeyOf(next));
+            var wasPending = _pending.ContainsKey(KeyOf(next));
+            var outcome = mustWait ? EventOutcome.Postponed : await OfferAsync(next, cancellationToken).ConfigureAwait(false);
+            if (outcome == EventOutcome.Dropped)
+                dropped.Add(index);
+            if (outcome != EventOutcome.Postponed)
+                continue;
+
+            postponed.Add(index);
+            waitingKeys.Add(KeyOf(next));
+            hasNewKey |= !wasPending && _pending.ContainsKey(KeyOf(next));
+        }
+
+        if (events.Count > 0 && postponed.Count == events.Count && !hasNewKey)
+            await Task.Delay(PauseIfAllWait, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return new BatchResult(postponed, dropped);
+    }
 
     /// <summary>Ends every backoff, because the host stops and the next retry would come too late.</summary>
     public void RetryNow()
     {
-        HadRetriesAtStop |= !_retries.IsEmpty;
-        foreach (var (key, retry) in _retries)
-            _retries.TryUpdate(key, retry with { Due = TimeSpan.MinValue }, retry);
+        HadRetriesAtStop |= _attempts.IsRetrying;
+        _attempts.RetryNow();
     }
 
     public void Observe(TopicDiff diff) => _reported.Observe(diff);
 
-    public Task<BatchResult> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken)
+    public async Task<BatchResult> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken)
     {
-        return DeliverAsync(events, ReportAsync, cancellationToken);
-
-        async ValueTask<Outcome> ReportAsync(HandlerEvent next)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            next = next with { Change = _reported.Deliver(next.Change) };
-            if (!isRetry)
-                return await AttemptAsync(next, cancellationToken).ConfigureAwait(false);
-
-            return await TryCallAsync(next, cancellationToken).ConfigureAwait(false) is null ? Outcome.Delivered : Outcome.Dropped;
-        }
+        List<HandlerEvent> reported = [.. events.Select(next => next with { Change = _reported.Deliver(next.Change) })];
+        var sent = isRetry ? SendStatesAsync(reported, cancellationToken) : HandleAsync(reported, cancellationToken);
+        var result = await sent.ConfigureAwait(false);
+        cancellationToken.ThrowIfCancellationRequested();
+        return result;
     }
 
     public async Task<bool> ResetAsync(DateTimeOffset before, bool isRetry, CancellationToken cancellationToken)
     {
-        var schedule = new RetrySchedule(time);
+        var schedule = new RetrySchedule(_time);
         for (var isFirst = !isRetry; ; isFirst = false)
         {
             try
             {
-                await handler.ResetAsync(before, cancellationToken).ConfigureAwait(false);
+                await _handler.ResetAsync(before, cancellationToken).ConfigureAwait(false);
                 return true;
             }
-            catch (Exception error) when (IsFailure(error, cancellationToken))
+            catch (Exception error) when (EventAttempts.IsFailure(error, cancellationToken))
             {
                 if (isFirst)
-                    HandlerLog.ResetFailed(logger, error, Name);
+                    HandlerLog.ResetFailed(_logger, error, Name);
             }
 
             if (isRetry || schedule.Next(isRejection: false) is not { } backoff)
                 return false;
 
-            await Task.Delay(RetrySchedule.WithJitter(backoff), time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(RetrySchedule.WithJitter(backoff), _time, cancellationToken).ConfigureAwait(false);
         }
     }
-
-    private static bool IsFailure(Exception error, CancellationToken cancellationToken) =>
-        error is not OperationCanceledException || !cancellationToken.IsCancellationRequested;
 
     private static (string Topic, string Key) KeyOf(HandlerEvent next) => (next.Change.Presence.Topic, next.Change.Presence.Key);
 
-    private async Task<BatchResult> DeliverAsync(
-        IReadOnlyList<HandlerEvent> events,
-        Func<HandlerEvent, ValueTask<Outcome>> attempt,
-        CancellationToken cancellationToken
-    )
+    /// <summary>Collects the outcome of an event that was postponed, or makes the first call for a new one.</summary>
+    private async ValueTask<EventOutcome> OfferAsync(HandlerEvent next, CancellationToken cancellationToken)
     {
-        List<int> postponed = [];
+        if (_pending.TryGetValue(KeyOf(next), out var earlier))
+        {
+            earlier.MayBeDropped = next.MayBeDropped;
+            if (!earlier.Outcome.IsCompleted)
+                return EventOutcome.Postponed;
+
+            _pending.TryRemove(KeyOf(next), out _);
+            var outcome = await earlier.Outcome.ConfigureAwait(false);
+            if (earlier.IsFor(next) && outcome != EventOutcome.Postponed)
+                return outcome;
+        }
+
+        if (cancellationToken.IsCancellationRequested || _attempts.FirstCalls >= ConcurrentCallsMax)
+            return EventOutcome.Postponed;
+
+        var began = _time.GetTimestamp();
+        var started = _attempts.CallAsync(next, cancellationToken);
+        if (started is { IsCompleted: true, Result: null })
+            return EventOutcome.Delivered;
+
+        var call = started.AsTask();
+        await _pace.WaitAsync(call).ConfigureAwait(false);
+        if (call is { IsCompleted: true, Result: null })
+            return EventOutcome.Delivered;
+        if (call.IsCompleted)
+            _pace.AddLostTime(_time.GetElapsedTime(began));
+
+        var pending = _attempts.Follow(next, call, cancellationToken);
+        if (pending.Outcome is { IsCompleted: true, Result: EventOutcome.Dropped })
+            return EventOutcome.Dropped;
+
+        _pending[KeyOf(next)] = pending;
+        return EventOutcome.Postponed;
+    }
+
+    /// <summary>Gives the current states of dropped keys one attempt each. A key whose calls are slow counts as dropped again.</summary>
+    private async Task<BatchResult> SendStatesAsync(List<HandlerEvent> events, CancellationToken cancellationToken)
+    {
+        var keys = Enumerable.Range(0, events.Count).GroupBy(index => KeyOf(events[index])).ToList();
+        var sends = keys.ConvertAll(key => StartState([.. key.Select(index => events[index])], cancellationToken));
+        await ((Task)Task.WhenAll(sends))
+            .WaitAsync(CallPace.DelayMax, _time, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
         List<int> dropped = [];
-        HashSet<(string, string)> waitingKeys = [];
-        for (var index = 0; index < events.Count; index++)
+        foreach (var (key, send) in keys.Zip(sends))
         {
-            var mustWait = waitingKeys.Count > 0 && waitingKeys.Contains(KeyOf(events[index]));
-            var outcome = mustWait ? Outcome.Postponed : await attempt(events[index]).ConfigureAwait(false);
-            if (outcome == Outcome.Dropped)
-                dropped.Add(index);
-            if (outcome == Outcome.Postponed)
-                postponed.Add(index);
-            if (outcome == Outcome.Postponed && !mustWait)
-                waitingKeys.Add(KeyOf(events[index]));
+            if (send is not { IsCompleted: true, Result: EventOutcome.Delivered })
+            {
+                dropped.AddRange(key);
+                continue;
+            }
+
+            foreach (var index in key)
+                _lateStates.Remove(events[index].Change.Presence);
         }
 
-        if (events.Count > 0 && postponed.Count == events.Count)
-            await Task.Delay(RetrySchedule.BackoffMin, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return new BatchResult(postponed, dropped);
+        return new BatchResult(Postponed: [], dropped);
     }
 
-    private async ValueTask<Outcome> AttemptUnlessCanceledAsync(HandlerEvent next, CancellationToken cancellationToken)
+    private Task<EventOutcome> StartState(List<HandlerEvent> state, CancellationToken cancellationToken)
     {
-        try
-        {
-            return await AttemptAsync(next, cancellationToken).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-        {
-            return Outcome.Postponed;
-        }
-    }
+        // The key's own event is still under way, and a handler gets one call at a time for a key.
+        var key = KeyOf(state[0]);
+        if (_pending.ContainsKey(key))
+            return Task.FromResult(EventOutcome.Dropped);
 
-    private async ValueTask<Outcome> AttemptAsync(HandlerEvent next, CancellationToken cancellationToken)
-    {
-        var key = KeyOf(next);
-        if (_retries.TryGetValue(key, out var retry) && Now < retry.Due)
-            return Outcome.Postponed;
+        var ended = new TaskCompletionSource<EventOutcome>();
+        _pending[key] = new PendingEvent(state[0]) { Outcome = ended.Task };
+        return SendAsync();
 
-        if (await TryCallAsync(next, cancellationToken).ConfigureAwait(false) is not { } error)
+        async Task<EventOutcome> SendAsync()
         {
-            if (retry is not null)
-                _retries.TryRemove(key, out _);
-            return Outcome.Delivered;
-        }
+            var outcome = EventOutcome.Delivered;
+            foreach (var next in state.Where(next => !WasDeliveredLate(next.Change)))
+            {
+                if (await _attempts.CallAsync(next, cancellationToken).ConfigureAwait(false) is null)
+                    _lateStates.AddOrUpdate(next.Change.Presence, new(next.Change.Kind));
+                else
+                    outcome = EventOutcome.Dropped;
+            }
 
-        var schedule = retry?.Schedule ?? new RetrySchedule(time);
-        if (next.IsLastAttempt || schedule.Next(isRejection: false) is not { } backoff)
-        {
-            _retries.TryRemove(key, out _);
-            Log(HandlerLog.EventDropped, next, error);
-            return Outcome.Dropped;
-        }
-
-        if (retry is null)
-            Log(HandlerLog.EventFailed, next, error);
-        _retries[key] = new Retry(schedule, Now + RetrySchedule.WithJitter(backoff));
-        return Outcome.Postponed;
-    }
-
-    /// <returns>What the handler has thrown; null on success.</returns>
-    private async ValueTask<Exception?> TryCallAsync(HandlerEvent next, CancellationToken cancellationToken)
-    {
-        try
-        {
-            await handler.HandleAsync(next.Change, next.Key, cancellationToken).ConfigureAwait(false);
-            Interlocked.Increment(ref _deliveredCount);
-            return null;
-        }
-        catch (Exception error) when (IsFailure(error, cancellationToken))
-        {
-            return error;
+            _pending.TryRemove(key, out _);
+            ended.SetResult(EventOutcome.Postponed);
+            return outcome;
         }
     }
 
-    private void Log(Action<ILogger, Exception?, string, PresenceEventKind, string, string> write, HandlerEvent next, Exception error)
-    {
-        // A database outage fails thousands of events. Each is logged, but only a few with a stack trace.
-        var trace = _traces.ShouldLog($"{error.GetType()}") ? error : null;
-        write(logger, trace, Name, next.Change.Kind, LogText.Escape($"{next.Change.Presence}"), LogText.Escape(error.Message));
-    }
-
-    /// <summary>The state of a key whose oldest event has failed.</summary>
-    private sealed record Retry(RetrySchedule Schedule, TimeSpan Due);
+    private bool WasDeliveredLate(PresenceEvent state) => _lateStates.TryGetValue(state.Presence, out var late) && late.Value == state.Kind;
 }

@@ -50,6 +50,16 @@ internal static partial class HandlerLog
     [LoggerMessage(5013, LogLevel.Warning, "Too many events wait for retries of {Handler}. Those of each failing key are merged.")]
     public static partial void WaitingEventsMerged(ILogger logger, string handler);
 
+    [LoggerMessage(
+        5014,
+        LogLevel.Warning,
+        "Handler {Handler} has an outage: its calls keep failing, and none succeeds. Its events are kept and retried."
+    )]
+    public static partial void Outage(ILogger logger, string handler);
+
+    [LoggerMessage(5015, LogLevel.Information, "The calls of handler {Handler} are no longer all failing.")]
+    public static partial void Recovered(ILogger logger, string handler);
+
     [LoggerMessage(5004, LogLevel.Warning, "Handler {Handler} failed in ResetAsync. The call will be retried, and events wait for it.")]
     public static partial void ResetFailed(ILogger logger, Exception trace, string handler);
 

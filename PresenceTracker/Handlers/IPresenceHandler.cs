@@ -6,13 +6,14 @@ namespace PresenceTracker.Handlers;
 /// scope for each call.
 /// </summary>
 /// <remarks>
-/// <para>The events of one key in one topic arrive in order, one call at a time. Events of different topics can arrive concurrently, so a
+/// <para>The events of one key in one topic arrive in order, one call at a time. Events of different keys can arrive concurrently, so a
 /// singleton handler must be thread-safe.</para>
 /// <para>If a handler throws, the exception is logged and the event is retried with backoff for an hour, so make the call idempotent. Later
-/// events of that key in that topic wait for it. Catch an exception that a retry cannot fix.</para>
+/// events of that key in that topic wait for it, and end its retries if it keeps failing while other events succeed. Catch an exception
+/// that a retry cannot fix.</para>
 /// <para>A slow or failing handler delays only its own events, provided that it awaits and does not block a thread. A handler that falls
 /// too far behind receives only the net change up to the current state, in which leaves have the reason
-/// <see cref="LeaveReason.Unobserved"/>. The limit is <c>presence.subscriber-queue</c> events per shard, or 16 MiB of events for
+/// <see cref="LeaveReason.Unobserved"/>. The limit is 32 MiB or <c>presence.subscriber-queue</c> events per shard, or 16 MiB for
 /// <see cref="PresenceHandlerScope.OneNode"/>.</para>
 /// <para>A handler starts when the tracker is ready. It receives no joins for presences that other nodes held before that.</para>
 /// <para>Each node reports its own view. If a key joins on two nodes at once, both may report that it came, and the pending events of a

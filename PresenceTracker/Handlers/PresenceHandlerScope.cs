@@ -5,7 +5,10 @@ namespace PresenceTracker.Handlers;
 /// </summary>
 public enum PresenceHandlerScope
 {
-    /// <summary>The handler on every node receives the events of the whole cluster.</summary>
+    /// <summary>
+    /// The handler on every node receives the events of the whole cluster. When the last node stops gracefully, it reports a leave for
+    /// every presence.
+    /// </summary>
     EveryNode,
 
     /// <summary>

@@ -4,8 +4,8 @@ namespace PresenceTracker.Hosting;
 
 /// <summary>
 /// Healthy once the node has joined its cluster and synchronized. Degraded while Akka.Remote has quarantined a peer, because this node
-/// still serves requests but its lists may be incomplete. Also degraded while the store or the transport is failing, and under
-/// overload, which must not take all nodes out of a load balancer together.
+/// still serves requests but its lists may be incomplete. Also degraded while the store, the transport or a handler is failing, and
+/// under overload, which must not take all nodes out of a load balancer together.
 /// </summary>
 internal sealed class PresenceHealthCheck(Tracker tracker) : IHealthCheck
 {
@@ -26,6 +26,8 @@ internal sealed class PresenceHealthCheck(Tracker tracker) : IHealthCheck
             problems.Add($"The node has lost its connection to {tracker.Settings.Transport!.Name}, so it cannot reach other nodes.{cause}");
         if (tracker.IsStoreFailing)
             problems.Add("The store for bans and last-seen times is failing. The node's log has the cause.");
+        foreach (var handler in tracker.HandlerOutages.Names)
+            problems.Add($"The event handler {handler} is failing. The node's log has the cause.");
         if (tracker.Load.Latest.IsSlow)
             problems.Add("The node is overloaded: work keeps waiting for the thread pool.");
         if (tracker.Load.Latest.IsFull)

@@ -9,6 +9,9 @@ internal readonly record struct HandlerEvent(PresenceEvent Change, KeyChange Key
     /// <inheritdoc cref="KeyEvent.IsLastAttempt"/>
     public bool IsLastAttempt { get; init; }
 
+    /// <inheritdoc cref="KeyEvent.MayBeDropped"/>
+    public bool MayBeDropped { get; init; }
+
     // KeyEvent.Of finds the first joins and last leaves. Its time is 0, here and in Joins, because the private overload sets the real one.
     public static IEnumerable<HandlerEvent> Of(TopicDiff diff, DateTimeOffset at) =>
         IsInternal(diff.Topic) ? [] : KeyEvent.Of(diff, at: 0).Select(seen => Of(seen, at));
@@ -52,7 +55,11 @@ internal readonly record struct HandlerEvent(PresenceEvent Change, KeyChange Key
     public static HandlerEvent OfDated(KeyEvent seen)
     {
         var keyChange = seen.Change.Kind == PresenceEventKind.Joined ? KeyChange.Came : KeyChange.Went;
-        return new(seen.Change, seen.ChangesKey ? keyChange : KeyChange.None) { IsLastAttempt = seen.IsLastAttempt };
+        return new(seen.Change, seen.ChangesKey ? keyChange : KeyChange.None)
+        {
+            IsLastAttempt = seen.IsLastAttempt,
+            MayBeDropped = seen.MayBeDropped,
+        };
     }
 
     public KeyEvent ToKeyEvent() => new(Change, Key != KeyChange.None, At: 0);

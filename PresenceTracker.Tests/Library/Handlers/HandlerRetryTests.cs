@@ -1,5 +1,7 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Handlers;
+using PresenceTracker.Hosting;
 using PresenceTracker.Tests.Library.Diagnostics;
 using PresenceTracker.Tests.Timeouts;
 
@@ -69,30 +71,151 @@ public sealed class HandlerRetryTests : VirtualHostsTest, IDisposable
     }
 
     [Theory]
+    [InlineData(PresenceHandlerScope.EveryNode, 0)]
+    [InlineData(PresenceHandlerScope.EveryNode, 0.05)]
+    [InlineData(PresenceHandlerScope.EveryNode, 5)]
+    [InlineData(PresenceHandlerScope.OneNode, 0)]
+    [InlineData(PresenceHandlerScope.OneNode, 0.05)]
+    [InlineData(PresenceHandlerScope.OneNode, 5)]
+    public async Task A_thousand_failing_keys_delay_no_other_key_by_more_than_a_second(PresenceHandlerScope scope, double timeout)
+    {
+        var handler = new Handler(scope) { Fails = change => change.Presence.Key.StartsWith("bad", StringComparison.Ordinal) };
+        handler.BeforeFailure = token => Task.Delay(Seconds(timeout), Time, token);
+        var tracker = (await StartAsync(handler)).Tracker;
+        await tracker.TrackManyAsync([.. Enumerable.Range(0, 1_000).Select(n => new TrackRequest(Room, $"bad {n}", Tab, Meta.Empty))]);
+
+        for (var second = 0; second < 8; second++)
+        {
+            await tracker.TrackAsync(Room, $"user {second}", Tab);
+            await Time.AdvanceAsync(Seconds(1));
+            Assert.Equal(second + 1, handler.Handled.Count);
+        }
+
+        handler.Fails = _ => false;
+        await Time.UntilAsync(() => handler.Handled.Count == 1_008);
+    }
+
+    [Theory]
     [MemberData(nameof(Scopes))]
-    public async Task A_busy_key_that_always_fails_blocks_no_other_key_and_its_events_are_merged(PresenceHandlerScope scope)
+    public async Task A_leave_ends_the_retries_of_an_unreadable_update_while_other_events_succeed(PresenceHandlerScope scope)
+    {
+        var handler = new Handler(scope) { Fails = change => change.Kind == PresenceEventKind.Updated };
+        var tracker = (await StartAsync(handler)).Tracker;
+        await tracker.TrackAsync(Room, "eve", Tab);
+        await tracker.UpdateAsync(Room, "eve", Tab, new { name = 7 });
+        await tracker.UntrackAsync(Room, "eve", Tab);
+
+        await VisitAsync(tracker, "ann");
+        await Time.AdvanceAsync(Seconds(5));
+
+        Assert.Equal(["eve Came", "ann Came", "ann Went", "eve Went"], handler.Summary.Take(4));
+        Assert.Single(_log.Entries, entry => entry.Level == LogLevel.Error);
+    }
+
+    [Theory]
+    [MemberData(nameof(Scopes))]
+    public async Task An_outage_is_reported_and_loses_no_visit_of_a_handler_that_ignores_updates(PresenceHandlerScope scope)
+    {
+        var handler = new Handler(scope);
+        var tracker = (await StartAsync(handler)).Tracker;
+        await tracker.TrackAsync(Room, "early", Tab);
+        await Time.AdvanceAsync(Seconds(1));
+        handler.Fails = change => change.Kind != PresenceEventKind.Updated;
+        await VisitAsync(tracker, "ann");
+        await Time.AdvanceAsync(Seconds(5));
+        Assert.Equal(HealthStatus.Degraded, PresenceHealthCheck.Check(tracker, HealthStatus.Unhealthy).Status);
+        Assert.Single(_log.Entries, entry => entry.Text.Contains("outage", StringComparison.Ordinal));
+
+        await tracker.UpdateAsync(Room, "early", Tab, new { n = 1 });
+        await Time.AdvanceAsync(Seconds(40));
+        handler.Fails = _ => false;
+        await Time.AdvanceAsync(Seconds(11));
+
+        Assert.Equal(["ann Came", "ann Went"], handler.Summary.Where(each => each.StartsWith("ann", StringComparison.Ordinal)));
+        Assert.Contains("early None", handler.Summary);
+        Assert.Equal(HealthStatus.Healthy, PresenceHealthCheck.Check(tracker, HealthStatus.Unhealthy).Status);
+    }
+
+    [Theory]
+    [MemberData(nameof(Scopes))]
+    public async Task An_outage_keeps_a_bounded_number_of_large_metas_and_the_handler_ends_up_right(PresenceHandlerScope scope)
+    {
+        var handler = new Handler(scope) { Fails = _ => true };
+        var tracker = (
+            await StartHostAsync(seed: null, services => services.AddSingleton(handler).AddPresenceHandler<Forwarder>())
+        ).Tracker;
+        var text = new string('x', 3_500);
+        List<WeakReference> versions = [];
+
+        for (var round = 0; round < 600; round++)
+        {
+            var meta = Metas.From(new { round, text });
+            await tracker.TrackOrUpdateManyAsync([.. Enumerable.Range(0, 64).Select(n => new TrackRequest($"room:{n}", "ann", Tab, meta))]);
+            versions.AddRange(Enumerable.Range(0, 64).Select(n => new WeakReference(tracker.List($"room:{n}").Single())));
+        }
+
+        await Time.AdvanceAsync(Seconds(1));
+        GC.Collect();
+        Assert.InRange(versions.Count(version => version.IsAlive) * text.Length, 0, 64 * 1024 * 1024);
+
+        handler.Fails = _ => false;
+        await Time.AdvanceAsync(Seconds(12));
+        var latest = handler.Handled.Select(each => each.Change.Presence).GroupBy(presence => presence.Topic, (_, all) => all.Last());
+        Assert.Equal(64, latest.Count(presence => presence == tracker.List(presence.Topic).Single()));
+    }
+
+    [Fact]
+    public async Task A_handler_of_the_default_scope_receives_the_leaves_when_the_last_node_stops()
+    {
+        var (first, last) = (new Handler(PresenceHandlerScope.EveryNode), new Handler(PresenceHandlerScope.EveryNode));
+        var firstHost = await StartAsync(first);
+        var lastHost = await StartHostAsync(firstHost.Tracker, services => Add(services, last));
+        await lastHost.Tracker.TrackAsync(Room, "ann", Tab);
+        await lastHost.Tracker.TrackAsync(Room, "ann", LongLease);
+        await Time.AdvanceAsync(Seconds(1));
+
+        await Time.RunAsync(firstHost.StopAsync());
+        await Time.RunAsync(lastHost.StopAsync());
+
+        Assert.Equal(["ann Came", "ann None"], first.Summary);
+        Assert.Equal(["ann Came", "ann None", "ann None", "ann Went"], last.Summary);
+        Assert.Equal(LeaveReason.NodeLeft, last.Handled.Last().Change.LeaveReason);
+    }
+
+    [Theory]
+    [MemberData(nameof(Scopes))]
+    public async Task A_busy_key_that_always_fails_blocks_no_other_key(PresenceHandlerScope scope)
     {
         var handler = new Handler(scope) { Fails = change => change.Presence.Key == "mallory" };
         var tracker = (await StartAsync(handler)).Tracker;
-        var meta = Metas.From(new { text = new string('x', 2_000) });
-        var tabs = Enumerable.Range(0, 50).Select(n => new TrackRequest(Room, "mallory", Owner.Connection($"{n}"), meta)).ToList();
 
         for (var round = 0; round < 80; round++)
         {
-            await tracker.TrackManyAsync(tabs);
-            await tracker.TrackOrUpdateManyAsync([.. tabs.Select(tab => new TrackRequest(Room, tab.Key, tab.Owner, Meta.Empty))]);
-            await Time.RunAsync(tracker.RemoveAsync(tracker.List(Room)));
+            await ChurnAsync(tracker, "mallory");
             await VisitAsync(tracker, "ann");
             await Time.AdvanceAsync(Seconds(0.1));
         }
 
-        await tracker.TrackAsync(Room, "mallory", Tab);
         await Time.AdvanceAsync(Seconds(1));
         Assert.Equal(Enumerable.Range(0, 160).Select(index => index % 2 == 0 ? "ann Came" : "ann Went"), handler.Summary);
+    }
 
-        handler.Handled.Clear();
+    [Theory]
+    [MemberData(nameof(Scopes))]
+    public async Task The_events_of_a_busy_key_are_merged_during_an_outage(PresenceHandlerScope scope)
+    {
+        var handler = new Handler(scope) { Fails = _ => true };
+        var tracker = (await StartAsync(handler)).Tracker;
+        for (var round = 0; round < 150; round++)
+        {
+            await ChurnAsync(tracker, "eve");
+            await Time.AdvanceAsync(Seconds(0.1));
+        }
+
+        await tracker.TrackAsync(Room, "eve", Tab);
         handler.Fails = _ => false;
         await Time.AdvanceAsync(Seconds(11));
+
         Assert.InRange(handler.Handled.Count, 3, 10_000);
         HashSet<Presence> listed = [];
         foreach (var (change, key) in handler.Handled)
@@ -224,6 +347,16 @@ public sealed class HandlerRetryTests : VirtualHostsTest, IDisposable
         Assert.Equal(["ann Came", "ann Went"], handler.Summary);
     }
 
+    /// <summary>Lets 50 tabs of one user join with a large meta, update it, and leave.</summary>
+    private async Task ChurnAsync(Tracker tracker, string key)
+    {
+        var meta = Metas.From(new { text = new string('x', 2_000) });
+        var tabs = Enumerable.Range(0, 50).Select(n => new TrackRequest(Room, key, Owner.Connection($"{n}"), meta)).ToList();
+        await tracker.TrackManyAsync(tabs);
+        await tracker.TrackOrUpdateManyAsync([.. tabs.Select(tab => new TrackRequest(Room, tab.Key, tab.Owner, Meta.Empty))]);
+        await Time.RunAsync(tracker.RemoveAsync(tracker.List(Room)));
+    }
+
     private async Task VisitAsync(Tracker tracker, string key, string topic = Room)
     {
         await tracker.TrackAsync(topic, key, Tab);
@@ -246,6 +379,8 @@ public sealed class HandlerRetryTests : VirtualHostsTest, IDisposable
 
         public Func<PresenceEvent, bool> Fails { get; set; } = _ => false;
 
+        public Func<CancellationToken, Task> BeforeFailure { get; set; } = _ => Task.CompletedTask;
+
         public bool FailsReset { get; set; }
 
         public ConcurrentQueue<PresenceEvent> Failed { get; } = new();
@@ -256,17 +391,17 @@ public sealed class HandlerRetryTests : VirtualHostsTest, IDisposable
 
         public IEnumerable<string> Summary => Handled.Select(each => $"{each.Change.Presence.Key} {each.Key}");
 
-        public ValueTask HandleAsync(PresenceEvent change, KeyChange key, CancellationToken cancellationToken)
+        public async ValueTask HandleAsync(PresenceEvent change, KeyChange key, CancellationToken cancellationToken)
         {
             cancellationToken.ThrowIfCancellationRequested();
             if (Fails(change))
             {
                 Failed.Enqueue(change);
+                await BeforeFailure(cancellationToken);
                 throw new IOException("The database is down.");
             }
 
             Handled.Enqueue((change, key));
-            return ValueTask.CompletedTask;
         }
 
         public ValueTask ResetAsync(DateTimeOffset before, CancellationToken cancellationToken)
@@ -277,6 +412,15 @@ public sealed class HandlerRetryTests : VirtualHostsTest, IDisposable
             Resets.Enqueue(before);
             return ValueTask.CompletedTask;
         }
+    }
+
+    // Registers a handler without the recording one of Add, which keeps every event alive.
+    private sealed class Forwarder(Handler handler) : IPresenceHandler
+    {
+        public PresenceHandlerScope Scope => handler.Scope;
+
+        public ValueTask HandleAsync(PresenceEvent change, KeyChange key, CancellationToken cancellationToken) =>
+            handler.HandleAsync(change, key, cancellationToken);
     }
 
     // OneNode handlers of the same type would share the events.

@@ -130,10 +130,11 @@ public sealed class LastNodeTests : VirtualHostsTest
     {
         var host = await StartAsync(seed: null, [.. Enumerable.Range(0, 20).Select(n => $"user {n}")]);
         var calls = 0;
+        var began = Time.GetUtcNow();
         _database.WriteAsync = token =>
             handler switch
             {
-                "is slow" => Task.Delay(Seconds(1), Time, token),
+                "is slow" => Task.Delay(began + Seconds(Interlocked.Increment(ref calls)) - Time.GetUtcNow(), Time, token),
                 "throws once" => calls++ == 0 ? throw new IOException("The database is down.") : Task.CompletedTask,
                 _ => Task.Delay(Timeout.InfiniteTimeSpan, Time, handler == "hangs" ? token : CancellationToken.None),
             };

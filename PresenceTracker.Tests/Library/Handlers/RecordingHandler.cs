@@ -9,7 +9,7 @@ internal abstract class RecordingHandler : IPresenceHandler
     private readonly Channel<PresenceEvent> _changes = Channel.CreateUnbounded<PresenceEvent>();
     private readonly Channel<KeyChange> _keys = Channel.CreateUnbounded<KeyChange>();
 
-    /// <summary>Each call waits for this task.</summary>
+    /// <summary>Each call blocks until this task completes. Other keys would overtake a call that only awaited it.</summary>
     public Task Gate { get; set; } = Task.CompletedTask;
 
     public ChannelReader<PresenceEvent> Changes => _changes.Reader;
@@ -17,9 +17,9 @@ internal abstract class RecordingHandler : IPresenceHandler
     /// <summary>For each event, whether its key came online in the topic, went offline, or neither.</summary>
     public ChannelReader<KeyChange> Keys => _keys.Reader;
 
-    public async ValueTask HandleAsync(PresenceEvent change, KeyChange key, CancellationToken cancellationToken)
+    public ValueTask HandleAsync(PresenceEvent change, KeyChange key, CancellationToken cancellationToken)
     {
-        await Gate.WaitAsync(cancellationToken);
+        Gate.Wait(cancellationToken);
         if (change.Presence.Key == "mallory")
         {
             throw new InvalidOperationException("mallory");
@@ -27,6 +27,7 @@ internal abstract class RecordingHandler : IPresenceHandler
 
         _keys.Writer.TryWrite(key);
         _changes.Writer.TryWrite(change);
+        return ValueTask.CompletedTask;
     }
 }
 
