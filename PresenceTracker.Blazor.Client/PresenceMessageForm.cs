@@ -17,6 +17,8 @@ namespace PresenceTracker;
 /// It does not join the topic. By default only members may send, so add <see cref="PresenceView"/> or <see cref="TrackPresence"/> too.
 /// The input is disabled until the component is interactive.
 /// </remarks>
+[CacheBehavior(CacheBehavior.Throw)]
+[CacheCondition(CacheVaryBy.User)]
 public sealed class PresenceMessageForm : ComponentBase, IDisposable
 {
     // The script owns the input's text and the unsent lines, and describes its protocol with this class.

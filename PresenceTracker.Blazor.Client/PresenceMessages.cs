@@ -15,6 +15,8 @@ namespace PresenceTracker;
 /// than 1 MiB of messages is waiting for a slow callback, those messages are dropped, and <see cref="OnMissed"/> is called.</para>
 /// <para>It renders only the reason for an <see cref="Error"/>, in an element with the class <c>presence-removed</c>.</para>
 /// </remarks>
+[CacheBehavior(CacheBehavior.Throw)]
+[CacheCondition(CacheVaryBy.User)]
 public sealed class PresenceMessages : ComponentBase, IDisposable
 {
     private MessageChannel? _channel;

@@ -12,6 +12,8 @@ namespace PresenceTracker;
 /// Shows who is typing in a topic, in the Server, WebAssembly and Auto render modes. It uses the same <c>typing</c> messages as React's
 /// <c>useTyping</c>. By default, the page must have joined the topic to send them.
 /// </summary>
+[CacheBehavior(CacheBehavior.Throw)]
+[CacheCondition(CacheVaryBy.User)]
 public sealed class PresenceTyping : ComponentBase, IDisposable
 {
     private const string MessageName = "typing";

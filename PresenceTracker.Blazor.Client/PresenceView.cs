@@ -14,6 +14,8 @@ namespace PresenceTracker;
 /// It renders nothing until the list has arrived. If the user is removed or may not see the topic, the reason is shown in an element with
 /// the class <c>presence-removed</c>.
 /// </remarks>
+[CacheBehavior(CacheBehavior.Throw)]
+[CacheCondition(CacheVaryBy.User)]
 public sealed class PresenceView : ComponentBase
 {
     private bool _serverSetsNames;

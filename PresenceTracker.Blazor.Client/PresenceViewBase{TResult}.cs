@@ -15,6 +15,8 @@ namespace PresenceTracker;
 /// in an element with the class <c>presence-removed</c>. An interactive component keeps retrying.
 /// </remarks>
 /// <typeparam name="TResult">What the template receives.</typeparam>
+[CacheBehavior(CacheBehavior.Throw)]
+[CacheCondition(CacheVaryBy.User)]
 public abstract class PresenceViewBase<TResult> : ComponentBase, IDisposable
 {
     // A node that is starting has no data until it is ready, which must not hold up the response for long.

@@ -12,6 +12,8 @@ namespace PresenceTracker;
 /// It renders nothing unless the user is rejected or removed. The reason is then shown in an element with the class
 /// <c>presence-removed</c>, and a rejected join is retried.
 /// </remarks>
+[CacheBehavior(CacheBehavior.Throw)]
+[CacheCondition(CacheVaryBy.User)]
 public sealed class TrackPresence : ComponentBase
 {
     /// <inheritdoc cref="PresenceView.Topic"/>

@@ -19,6 +19,8 @@ namespace PresenceTracker.Blazor;
 /// An interactive component updates live, and waits up to a second between renders in a large topic. A statically rendered one shows a
 /// snapshot. If the user is removed or may not see the topic, the reason is shown in an element with the class <c>presence-removed</c>.
 /// </remarks>
+[CacheBehavior(CacheBehavior.Throw)]
+[CacheCondition(CacheVaryBy.User)]
 public sealed class PresenceList : ComponentBase, IAsyncDisposable
 {
     // Cached, because all pages on a server show the same list, and sorting a large one takes milliseconds.
