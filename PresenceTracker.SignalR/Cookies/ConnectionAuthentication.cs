@@ -19,7 +19,7 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
     /// <summary>Can be called repeatedly, and before or after <c>AddAuthentication</c>.</summary>
     public static void AddTo(IServiceCollection services)
     {
-        CookieOrigins.AddTo(services);
+        OriginCheck.AddTo(services);
         var registered = services.LastOrDefault(IsAuthentication);
         if (registered?.ImplementationFactory?.Target is Factory || services.Any(service => service.ServiceType == typeof(Disabled)))
             return;

@@ -15,14 +15,28 @@ internal static class RequestOrigin
     private const int LengthMax = 300;
 
     /// <returns>Null if the request comes from the server's own origin, or has none, as when it does not come from a page.</returns>
-    public static string? ForeignOf(HttpRequest request) =>
-        request.Headers.Origin.ToString() is { Length: > 0 } origin && !IsConfirmed(request) && !MatchesHost(origin, request)
-            ? origin
-            : null;
+    public static string? ForeignOf(HttpRequest request)
+    {
+        var origin = request.Headers.Origin.ToString();
+        if (origin.Length == 0 || IsConfirmed(request))
+            return null;
+
+        return IsDenied(request) || !MatchesHost(origin, request) ? origin : null;
+    }
+
+    /// <summary>Whether the browser reports that the page is of another origin. That outweighs any comparison of ours.</summary>
+    public static bool IsDenied(HttpRequest request) => request.Headers["Sec-Fetch-Site"] is ["cross-site" or "same-site"];
+
+    /// <summary>Whether no web page can have the origin. A page has an HTTP origin or, if it is sandboxed or a file, <c>null</c>.</summary>
+    public static bool IsOfNativeApp(string origin) =>
+        origin.Split("://") is [var scheme, _] && scheme.ToUpperInvariant() is not ("HTTP" or "HTTPS");
 
     /// <summary>Whether a proxy explains the difference: it terminates TLS without saying so, or has moved the host to a header.</summary>
     public static bool IsForwarded(string origin, HttpRequest request)
     {
+        if (IsDenied(request))
+            return false;
+
         var forwarded = request.Headers["Forwarded"].ToString().Split(',')[0].Split(';');
         var parameter = NameValueHeaderValue.TryParseList(forwarded, out var parameters)
             ? NameValueHeaderValue.Find(parameters, "host")

@@ -40,7 +40,7 @@ public static class PresenceApiEndpoints
 
         // A group of its own, because the application can add routes to the one that is returned.
         var api = group.MapGroup("").WithMetadata(PathNamesPolicy.Metadata);
-        CookieOrigins.Guard(api);
+        OriginCheck.Guard(api);
         MapClientRoutes(UnknownInputFilter.AddTo(api.MapGroup("")));
         var withKey = api.MapGroup("")
             .WithMetadata(new BackendEndpoint())

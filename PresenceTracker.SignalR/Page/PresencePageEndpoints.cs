@@ -40,7 +40,7 @@ public static class PresencePageEndpoints
             .AddEndpointFilter(ApiFilters.ReportProblemsAsync)
             .AddEndpointFilter(ApiFilters.RejectExpiredToken)
             .AddEndpointFilter(access);
-        UnknownInputFilter.AddTo(CookieOrigins.Guard(data));
+        UnknownInputFilter.AddTo(OriginCheck.Guard(data));
         data.MapGet("topics", TopicListEndpoint.GetAsync).AddEndpointFilter(ApiFilters.RequireReady).WithName($"{pattern} ListTopics");
         data.MapGet("nodes", NodeEndpoints.GetAsync).WithName($"{pattern} ListNodes");
         var operators = PresenceApiEndpoints.MapOperatorRoutes(data, PresenceListEndpoint.Get, namePrefix: $"{pattern} ");

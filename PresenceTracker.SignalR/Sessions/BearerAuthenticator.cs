@@ -39,13 +39,6 @@ internal sealed class BearerAuthenticator(HttpContext connect)
         }
     }
 
-    /// <summary>Authenticates with the default scheme. Returns <c>NoResult</c> if the application has none.</summary>
-    public static async Task<AuthenticateResult> UseDefaultSchemeAsync(HttpContext request) =>
-        request.RequestServices.GetService<IAuthenticationSchemeProvider>() is { } schemes
-        && await schemes.GetDefaultAuthenticateSchemeAsync().ConfigureAwait(false) is not null
-            ? await request.AuthenticateAsync().ConfigureAwait(false)
-            : AuthenticateResult.NoResult();
-
     public static DateTimeOffset? ExpiryOf(AuthenticateResult result) =>
         result.Properties?.ExpiresUtc ?? Credentials.ExpiryClaimOf(result.Principal);
 

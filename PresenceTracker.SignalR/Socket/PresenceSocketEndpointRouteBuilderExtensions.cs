@@ -52,7 +52,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
                 .ExcludeFromDescription();
         }
 
-        return CookieOrigins.Guard(group);
+        return OriginCheck.Guard(group);
     }
 
     /// <summary>
@@ -72,7 +72,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
         var group = endpoints.MapGroup(pattern).WithMetadata(new ClientEndpointAttribute()).ExcludeFromDescription();
         group.MapPost("", BroadcastEndpoint.SendBatchAsync).WithDisplayName("Presence broadcasts");
         group.MapPost("{topic}/events/{event}", BroadcastEndpoint.SendOneAsync).WithDisplayName("Presence broadcast");
-        return CookieOrigins.Guard(group);
+        return OriginCheck.Guard(group);
     }
 
     private static void RequireServices(IEndpointRouteBuilder endpoints, [CallerMemberName] string caller = "")

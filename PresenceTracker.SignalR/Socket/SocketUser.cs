@@ -62,9 +62,7 @@ internal sealed partial class SocketUser
         var before = _current;
         try
         {
-            var result = await _authenticator
-                .AuthenticateAsync(token, BearerAuthenticator.UseDefaultSchemeAsync, aborted)
-                .ConfigureAwait(false);
+            var result = await _authenticator.AuthenticateAsync(token, EndpointPolicy.UseDefaultSchemeAsync, aborted).ConfigureAwait(false);
             var expiresAt = BearerAuthenticator.ExpiryOf(result);
             var credentials = _initialIdentity.Credentials with { ExpiresAt = expiresAt, SignInId = null };
             var signedOut = _signOuts.RefusalOf(cookieSignInId: null, _options.UserIdOf(result.Principal), result.Principal);

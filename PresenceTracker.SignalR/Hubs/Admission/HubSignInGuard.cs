@@ -17,12 +17,12 @@ internal sealed class HubSignInGuard(Type hub, bool usesPresence, bool isClosedB
     public RequestDelegate Wrap(RequestDelegate next)
     {
         RequestDelegate serve = context => ServeAsync(context, next, rejection: null);
-        return usesPresence ? CookieOrigins.Wrap(serve) : ServeAnyOriginAsync;
+        return usesPresence ? OriginCheck.Wrap(serve) : ServeAnyOriginAsync;
 
         async Task ServeAnyOriginAsync(HttpContext context)
         {
-            var isAllowed = await CookieOrigins.IsAllowedAsync(context).ConfigureAwait(false);
-            await ServeAsync(context, next, isAllowed ? null : CookieOrigins.Foreign).ConfigureAwait(false);
+            var isAllowed = await OriginCheck.IsAllowedAsync(context).ConfigureAwait(false);
+            await ServeAsync(context, next, isAllowed ? null : OriginCheck.Foreign).ConfigureAwait(false);
         }
     }
 

@@ -1,7 +1,5 @@
 using System.Security.Claims;
 using Microsoft.AspNetCore.Authentication;
-using Microsoft.AspNetCore.Authorization;
-using Microsoft.AspNetCore.Authorization.Policy;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Connections.Features;
 using Microsoft.AspNetCore.SignalR;
@@ -53,19 +51,6 @@ internal sealed partial class HubTokenValidator(HttpContext connect)
         }
     }
 
-    private static async Task<AuthenticateResult> AuthenticateAsync(HttpContext request, AuthorizationPolicy? policy)
-    {
-        if (policy is not { AuthenticationSchemes.Count: > 0 })
-            return await BearerAuthenticator.UseDefaultSchemeAsync(request).ConfigureAwait(false);
-
-        // The evaluator merges all schemes' identities, but drops their failures. Without a result, ask each scheme for its cached one.
-        var evaluator = request.RequestServices.GetRequiredService<IPolicyEvaluator>();
-        var result = await evaluator.AuthenticateAsync(policy, request).ConfigureAwait(false);
-        foreach (var scheme in policy.AuthenticationSchemes)
-            result = result.None ? await request.AuthenticateAsync(scheme).ConfigureAwait(false) : result;
-        return result;
-    }
-
     /// <summary>The id that SignalR would give to a connection opened by this request. An application can take it from any claim.</summary>
     public static async Task<string?> UserIdOfAsync(HttpContext request)
     {
@@ -83,41 +68,16 @@ internal sealed partial class HubTokenValidator(HttpContext connect)
         if (Credentials.OfApiKey(request.Request, services.GetRequiredService<IOptions<PresenceApiOptions>>().Value).HasApiKey)
             throw NotRenewable.ToException();
 
-        request.SetEndpoint(_endpoint);
         _connect?.CopyTo(request);
-        var policy = await PolicyAsync(services).ConfigureAwait(false);
-        var result = await AuthenticateAsync(request, policy).ConfigureAwait(false);
+        var (result, isAuthorized) = await EndpointPolicy.EvaluateAsync(request, _endpoint).ConfigureAwait(false);
 
         // No result means that no scheme reads bearer tokens, as with cookie authentication.
         if (!result.Succeeded)
             throw (result.None ? NotRenewable : BearerAuthenticator.ReasonOf(result.Failure) ?? Rejected).ToException();
-
-        request.User = result.Principal;
-        if (policy is not null && _endpoint.Metadata.GetMetadata<IAllowAnonymous>() is null)
-        {
-            var evaluator = services.GetRequiredService<IPolicyEvaluator>();
-            if (await evaluator.AuthorizeAsync(policy, result, request, request).ConfigureAwait(false) is not { Succeeded: true })
-                throw Forbidden.ToException();
-        }
+        if (!isAuthorized)
+            throw Forbidden.ToException();
 
         return new ValidatedToken(request.User, await UserIdOfAsync(request).ConfigureAwait(false), BearerAuthenticator.ExpiryOf(result));
-    }
-
-    /// <summary>Combines the same metadata as ASP.NET Core's authorization middleware.</summary>
-    private async Task<AuthorizationPolicy?> PolicyAsync(IServiceProvider services)
-    {
-        var metadata = _endpoint.Metadata;
-        var policy = await AuthorizationPolicy
-            .CombineAsync(
-                services.GetRequiredService<IAuthorizationPolicyProvider>(),
-                metadata.GetOrderedMetadata<IAuthorizeData>(),
-                metadata.GetOrderedMetadata<AuthorizationPolicy>()
-            )
-            .ConfigureAwait(false);
-        var requirements = metadata.GetOrderedMetadata<IAuthorizationRequirementData>().SelectMany(data => data.GetRequirements()).ToList();
-        return requirements.Count == 0
-            ? policy
-            : new AuthorizationPolicy(requirements.Concat(policy?.Requirements ?? []), policy?.AuthenticationSchemes ?? []);
     }
 
     [LoggerMessage(3210, LogLevel.Warning, "Failed to validate the new token of a hub connection")]

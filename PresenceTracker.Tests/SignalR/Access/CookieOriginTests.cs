@@ -1,14 +1,19 @@
+using System.Security.Claims;
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authentication.Cookies;
 using Microsoft.AspNetCore.Authentication.JwtBearer;
+using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Cors.Infrastructure;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 
 namespace PresenceTracker.Tests.SignalR.Access;
 
-/// <summary>A cookie opens a connection only from the application's origin, or from one that its CORS policy allows.</summary>
+/// <summary>A credential that the browser adds by itself works only from the application's origin, or from one that it allows.</summary>
 public sealed class CookieOriginTests : BrowserTestBase
 {
     private const string Negotiate = "POST /hubs/presence/negotiate";
@@ -186,11 +191,151 @@ public sealed class CookieOriginTests : BrowserTestBase
         Assert.False(await IsRejectedAsync(app, $"{Negotiate}?access_token={token}", "theme=dark", ("Origin", Other)));
         Assert.True(await IsRejectedAsync(app, $"{Negotiate}?access_token=invalid", $"jwt={token}", ("Origin", Other)));
 
+        var ofEve = new JsonWebTokenHandler().CreateToken("""{"sub":"eve"}""", new SigningCredentials(key, SecurityAlgorithms.HmacSha256));
+        var tab = await ConnectAsync(app, $"/hubs/presence?access_token={ofEve}", $"jwt={token}", origin: Other);
+        Assert.Equal("eve", await tab.InvokeAsync<string>("GetPresenceUserId").InTime());
+
         static Task ReadTokenAsync(MessageReceivedContext context)
         {
             context.Token = context.Request.Cookies["jwt"] ?? context.Request.Query["access_token"];
             return Task.CompletedTask;
         }
+    }
+
+    [Fact]
+    public async Task Every_endpoint_rejects_Basic_authentication_from_another_site_but_not_from_a_native_app()
+    {
+        var app = await StartAsync(add: BasicAuthentication.AddTo);
+        var basic = ("Authorization", BasicAuthentication.For("ann"));
+
+        foreach (var request in Requests)
+        {
+            foreach (var origin in (string[])[Other, "null"])
+                Assert.True(await IsRejectedAsync(app, request, cookie: null, basic, ("Origin", origin)), $"{request} from {origin}");
+            foreach (var origin in (string[])[$"http://{app.Url.Host}", "capacitor://localhost", "file://"])
+                Assert.False(await IsRejectedAsync(app, request, cookie: null, basic, ("Origin", origin)), $"{request} from {origin}");
+            Assert.False(await IsRejectedAsync(app, request, cookie: null, basic), request);
+        }
+    }
+
+    /// <summary>A middleware sets these users. Windows authentication needs no header on a connection that has had one.</summary>
+    [Theory]
+    [InlineData("Negotiate", "Negotiate YIIGhgYG", true)]
+    [InlineData("Negotiate", null, true)]
+    [InlineData("NTLM", null, true)]
+    [InlineData("own", "Digest username=ann", true)]
+    [InlineData("Certificate", null, true)]
+    [InlineData("own", "Bearer token", false)]
+    [InlineData("own", null, false)]
+    public async Task A_user_is_rejected_from_another_site_if_the_browser_has_added_the_credential(
+        string type,
+        string? header,
+        bool isRejected
+    )
+    {
+        var app = await StartAsync(map: web => web.Use(AuthenticateAsync));
+        (string, string)[] headers = header is null ? [("Origin", Other)] : [("Origin", Other), ("Authorization", header)];
+
+        Assert.Equal(isRejected, await IsRejectedAsync(app, Negotiate, cookie: null, headers));
+
+        Task AuthenticateAsync(HttpContext context, RequestDelegate next)
+        {
+            if (type == "Certificate")
+                context.Connection.ClientCertificate = new Moq.Mock<X509Certificate2>().Object;
+            context.User = new(new ClaimsIdentity([new(ClaimTypes.NameIdentifier, "ann")], type));
+            return next(context);
+        }
+    }
+
+    [Theory]
+    [InlineData("cross-site")]
+    [InlineData("same-site")]
+    public async Task The_browser_reports_another_site_although_the_origin_has_the_host_name(string site)
+    {
+        var app = await StartAsync();
+        var cookie = await SignInAsync(app);
+
+        foreach (var scheme in (string[])["http", "https"])
+            Assert.True(await IsRejectedAsync(app, Negotiate, cookie, ("Origin", $"{scheme}://{app.Url.Host}"), ("Sec-Fetch-Site", site)));
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("Cookies")]
+    public async Task A_CORS_policy_allows_its_origin_although_authorization_runs_first(string? scheme)
+    {
+        var app = await StartAsync(add: services => services.AddCors().AddAuthorization(), map: Map);
+        var cookie = await SignInAsync(app);
+
+        await OpenSocketAsync(app, "/secured", cookie, Site);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => OpenSocketAsync(app, "/secured", cookie, Other));
+
+        void Map(WebApplication web)
+        {
+            web.UseCors(policy => policy.WithOrigins(Site).AllowAnyHeader().AllowAnyMethod().AllowCredentials());
+            web.MapPresenceHub("/secured").RequireAuthorization(new AuthorizeAttribute { AuthenticationSchemes = scheme });
+        }
+    }
+
+    [Theory]
+    [InlineData(Site, true)]
+    [InlineData("*", false)]
+    [InlineData(null, false)]
+    public async Task The_WebSocket_middleware_allows_only_an_origin_that_it_lists(string? listed, bool isAllowed)
+    {
+        var sockets = new WebSocketOptions();
+        if (listed is not null)
+            sockets.AllowedOrigins.Add(listed);
+        var app = await StartAsync(map: web => web.UseWebSockets(sockets));
+        var cookie = await SignInAsync(app);
+
+        foreach (var path in (string[])["/hubs/presence", "/socket/websocket?vsn=2.0.0"])
+            Assert.Equal(isAllowed, await Record.ExceptionAsync(() => OpenSocketAsync(app, path, cookie, Site)) is null);
+    }
+
+    [Fact]
+    public async Task A_token_beside_a_cookie_connects_from_another_origin_with_only_the_rights_of_the_token()
+    {
+        var app = await StartAsync(add: Add, map: Map);
+        var cookie = await SignInAsync(app, "ann");
+
+        foreach (var user in (string[])["ann", "eve"])
+        {
+            var tab = await ConnectAsync(app, $"/both?access_token={TestTokens.For(user)}", cookie, origin: Other);
+            Assert.Equal(user, await tab.InvokeAsync<string>("GetPresenceUserId").InTime());
+        }
+
+        Assert.True(await IsRejectedAsync(app, "POST /both/negotiate?access_token=invalid", cookie, ("Origin", Other)));
+        Assert.True(await IsRejectedAsync(app, $"POST /ann/negotiate?access_token={TestTokens.For("eve")}", cookie, ("Origin", Other)));
+
+        static void Add(IServiceCollection services) =>
+            services.AddAuthorization().AddAuthentication().AddScheme<AuthenticationSchemeOptions, TestTokens>("token", null);
+
+        static void Map(WebApplication web)
+        {
+            web.MapPresenceHub("/both").RequireAuthorization(policy => AcceptBoth(policy).RequireAuthenticatedUser());
+            web.MapPresenceHub("/ann").RequireAuthorization(policy => AcceptBoth(policy).RequireClaim(ClaimTypes.NameIdentifier, "ann"));
+        }
+
+        static AuthorizationPolicyBuilder AcceptBoth(AuthorizationPolicyBuilder policy) =>
+            policy.AddAuthenticationSchemes("token", "Cookies");
+    }
+
+    [Fact]
+    public async Task The_log_names_the_nginx_variable_that_keeps_the_port()
+    {
+        using var log = new RecordingLoggerProvider("PresenceTracker.SignalR.Cookies");
+        var app = await StartAsync(add: services => services.AddSingleton<ILoggerProvider>(log));
+
+        await SendAsync(app, Negotiate, await SignInAsync(app), ("Origin", "http://chat.example:8080"), ("Host", "chat.example"));
+
+        Assert.Contains("$http_host", Assert.Single(log.Entries).Text, StringComparison.Ordinal);
+    }
+
+    private static async Task OpenSocketAsync(HubApp app, string path, string cookie, string origin)
+    {
+        Dictionary<string, string> headers = new() { ["Cookie"] = cookie, ["Origin"] = origin };
+        using var socket = await InMemoryServers.ConnectAsync(new Uri(app.Url, path), [], headers, default).InTime();
     }
 
     private static async Task<bool> IsRejectedAsync(HubApp app, string request, string? cookie, params (string, string)[] headers)
