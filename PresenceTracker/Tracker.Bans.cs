@@ -19,8 +19,8 @@ public sealed partial class Tracker
     /// serves connections of its own, handle this event to stop sending to the banned user.
     /// </summary>
     /// <remarks>
-    /// It is raised on a thread pool thread, after <see cref="FindBan"/> returns the ban, and also for bans that the node learns of at
-    /// startup or after a network partition. It may repeat. It is not raised when a ban is lifted or expires.
+    /// It is raised on a thread pool thread, after <see cref="FindBanAsync"/> returns the ban, and also for bans that the node learns of
+    /// at startup or after a network partition. It may repeat. It is not raised when a ban is lifted or expires.
     /// </remarks>
     public event Action<string, PresenceBan> BanChanged
     {
@@ -37,11 +37,23 @@ public sealed partial class Tracker
     /// Returns the ban that keeps a key out of a topic, or null if there is none. If two bans apply, it returns the one that expires later.
     /// </summary>
     /// <remarks>
-    /// The built-in endpoints check bans themselves. Call this method before your own code tracks a presence for a user, and await
-    /// <see cref="Ready"/> first: until then, the node may not have loaded all bans.
+    /// The built-in endpoints check bans themselves. Call this method before your own code admits a user. It reads this node's memory, and
+    /// waits only while a starting node has yet to load the bans.
     /// </remarks>
     /// <param name="topic">The topic, or an empty string to find only a ban from all topics.</param>
-    public PresenceBan? FindBan(string topic, string key)
+    /// <exception cref="PresenceException">
+    /// The bans were never loaded, because the store is failing or the tracker has stopped. The code is <c>Unavailable</c>.
+    /// </exception>
+    public async ValueTask<PresenceBan?> FindBanAsync(string topic, string key, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(topic);
+        ArgumentNullException.ThrowIfNull(key);
+        await RequireBansAsync(cancellationToken).ConfigureAwait(false);
+        return FindBan(topic, key);
+    }
+
+    /// <summary>Like <see cref="FindBanAsync"/>, for callers that have waited for <see cref="BansEnforced"/>.</summary>
+    internal PresenceBan? FindBan(string topic, string key)
     {
         ArgumentNullException.ThrowIfNull(topic);
         ArgumentNullException.ThrowIfNull(key);
@@ -121,8 +133,9 @@ public sealed partial class Tracker
     }
 
     /// <summary>Returns the bans in force on all nodes, each with the banned key, in ordinal order of key and topic.</summary>
-    /// <remarks>Await <see cref="Ready"/> first: until then, the node may not have loaded all bans.</remarks>
-    public IReadOnlyList<(string Key, PresenceBan Ban)> ListBans() => [.. FindBans(_ => true)];
+    /// <exception cref="PresenceException">The node has yet to load the bans. Await <see cref="Ready"/> first.</exception>
+    public IReadOnlyList<(string Key, PresenceBan Ban)> ListBans() =>
+        BansEnforced.IsCompleted ? [.. FindBans(_ => true)] : throw new BansNotLoadedException("Await Tracker.Ready first.");
 
     /// <summary>Returns the bans in force of the keys that match, sorted. They are those that <see cref="FindBan"/> applies.</summary>
     internal IEnumerable<(string Key, PresenceBan Ban)> FindBans(Func<string, bool> matches)
@@ -153,6 +166,15 @@ public sealed partial class Tracker
         if (!IsStoreFailing)
             await ended.WaitAsync(cancellationToken).ConfigureAwait(false);
         return enforced.IsCompleted;
+    }
+
+    private async ValueTask RequireBansAsync(CancellationToken cancellationToken)
+    {
+        if (await WaitForBansAsync(cancellationToken).ConfigureAwait(false))
+            return;
+
+        Lifecycle.ThrowIfTerminated();
+        throw new BansNotLoadedException("Its store is failing, or it is stopping. Try again later.");
     }
 
     private async Task ConfirmStoredAsync(string decision, CancellationToken cancellationToken)

@@ -34,6 +34,9 @@ internal sealed partial class TokenAuthentication(
         // Also closes Supabase sockets that never send a token.
         services.PostConfigure<PresenceHubOptions>(hub => hub.AllowAnonymous = false);
 
+        // HostAuthorizer checks the keys of users, and lets a backend choose any.
+        services.PostConfigure<PresenceHubOptions>(hub => hub.AllowOtherKeys = true);
+
         // Not AddAuthentication, whose data protection would write a key ring to the home directory that nothing uses.
         services.AddWebEncoders().AddTransient<Handler>();
         services.AddAuthenticationCore(schemes =>

@@ -9,10 +9,10 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Access;
 
 /// <summary>
-/// Decides every client request, on every endpoint: reserved names, the caller's bans, the topics that the options name, and then the
-/// authorizer, whose base class applies the <see cref="DefaultRules"/>. A check returns null for full access, or else a <c>Refusal</c>. A
-/// refusal with a <c>Scope</c> is a partial grant: <c>PublishOnly</c>, for example, allows being present without reading. Code that does
-/// not look for that scope treats it as a plain refusal. Thread-safe.
+/// Decides every client request, on every endpoint: reserved names, the caller's bans, whether an anonymous caller is admitted, the topics
+/// that the options name, the authorizer, and then the key. The caller and the key are checked here, so that no authorizer can skip that.
+/// A check returns null for full access, or else a <c>Refusal</c>. A refusal with a <c>Scope</c> is a partial grant: <c>PublishOnly</c>,
+/// for example, allows being present without reading. Code that does not look for that scope treats it as a plain refusal. Thread-safe.
 /// </summary>
 /// <remarks>Checks stop waiting when their token is canceled, so an authorizer that ignores it cannot keep a connection open.</remarks>
 internal sealed partial class AccessPolicy(
@@ -51,7 +51,16 @@ internal sealed partial class AccessPolicy(
         // Only a caller who may use the key learns of its ban and the reason.
         return refusal is null or { Scope: GrantScope.PublishOnly } ? Bans.RefusalOf(tracker, topic, key) ?? refusal : refusal;
 
-        ValueTask<PresenceAccess> Ask(PresenceCaller caller) => authorizer.MayJoinAsync(caller, topic, key, token);
+        async ValueTask<PresenceAccess> Ask(PresenceCaller caller)
+        {
+            if (caller.Defaults.CheckJoiner(caller) is { Refusal: not null } anonymous)
+                return anonymous;
+
+            var answer = await ApplicationAuthorizer
+                .CallAsync(authorizer, rules => TopicRule.MayJoinAsync(rules, caller, topic, key, token))
+                .ConfigureAwait(false);
+            return IsGrant(answer) ? caller.Defaults.RestrictKey(answer, caller, key) : answer;
+        }
     }
 
     public async ValueTask<Refusal?> CheckListAsync(Requester requester, string topic, CancellationToken token)
@@ -61,7 +70,10 @@ internal sealed partial class AccessPolicy(
             ? Bans.RefusalOf(tracker, requester.UserIds, topic, key: null)
             : await AskAsync(requester, topic, nameof(authorizer.MayListAsync), Ask, token).ConfigureAwait(false);
 
-        ValueTask<PresenceAccess> Ask(PresenceCaller caller) => authorizer.MayListAsync(caller, topic, token);
+        ValueTask<PresenceAccess> Ask(PresenceCaller caller) =>
+            caller.Defaults.CheckReader(caller, topic) is { Refusal: not null } anonymous
+                ? new(anonymous)
+                : ApplicationAuthorizer.CallAsync(authorizer, rules => TopicRule.MayListAsync(rules, caller, topic, token));
     }
 
     /// <summary>Returns the topics that the client may not list. Throws if it may not read anything at all.</summary>
@@ -91,18 +103,26 @@ internal sealed partial class AccessPolicy(
             Bans.CheckNotReserved(key);
         return await AskAsync(requester, topic: null, nameof(authorizer.MayWatchAsync), Ask, token).ConfigureAwait(false);
 
-        ValueTask<PresenceAccess> Ask(PresenceCaller caller) => authorizer.MayWatchAsync(caller, keys, token);
+        ValueTask<PresenceAccess> Ask(PresenceCaller caller) =>
+            caller.Defaults.CheckWatcher(caller) is { Refusal: not null } anonymous
+                ? new(anonymous)
+                : authorizer.MayWatchAsync(caller, keys, token);
     }
 
     /// <param name="key">The key under which the sender may join the topic, which is known not to be banned; null if it has none.</param>
-    public ValueTask<Refusal?> CheckSendAsync(Requester requester, string topic, string? key, string name, CancellationToken token) =>
-        AskAsync(
-            requester,
-            topic,
-            nameof(authorizer.MaySendAsync),
-            caller => authorizer.MaySendAsync(caller, topic, key, name, token),
-            token
-        );
+    public ValueTask<Refusal?> CheckSendAsync(Requester requester, string topic, string? key, string name, CancellationToken token)
+    {
+        return AskAsync(requester, topic, nameof(authorizer.MaySendAsync), Ask, token);
+
+        async ValueTask<PresenceAccess> Ask(PresenceCaller caller)
+        {
+            if (caller.Defaults.CheckCaller(caller) is { Refusal: not null } anonymous)
+                return anonymous;
+
+            var answer = await authorizer.MaySendAsync(caller, topic, key, name, token).ConfigureAwait(false);
+            return key is null && answer == PresenceAccess.Allowed ? caller.Defaults.CheckMissingSender() : answer;
+        }
+    }
 
     /// <summary>Returns the message as the authorizer wants it delivered. Only the timeout cancels it, since it may be saving.</summary>
     /// <exception cref="PresenceException">The payload is not valid JSON, or the authorizer rejects the message.</exception>
@@ -200,6 +220,9 @@ internal sealed partial class AccessPolicy(
     public Refusal? CheckRules(Requester requester, string? topic, string? key) =>
         Bans.RefusalOf(tracker, requester.UserIds, topic, key)
         ?? (requester.IsAnonymous && !requester.HasApiKey && options.Value.AllowAnonymous == false ? Anonymous : null);
+
+    // A mock can return null, which the caller reports.
+    private static bool IsGrant(PresenceAccess? answer) => answer is { Refusal: null or { Scope: GrantScope.PublishOnly } };
 
     private static InvalidOperationException NullResult(string method, string expected) =>
         new(

@@ -1,3 +1,4 @@
+using System.Reflection;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
@@ -24,12 +25,17 @@ internal sealed class AccessStartupCheck(IServiceProvider services) : IStartupFi
             if (DesignTime.IsActive)
                 return;
 
-            ApplicationAuthorizer.WarnIfSeveral(services);
-
             // A startup filter cannot be asynchronous, and ASP.NET Core's provider has its schemes in memory.
             var reading = services.GetRequiredService<DefaultRules>().ForAsync(Trust.None);
             var rules = reading.IsCompletedSuccessfully ? reading.Result : null;
-            string?[] errors = [FindMissingKey(), rules is null ? null : FindMissingTopics(rules), FindSecondUserId()];
+            string?[] errors =
+            [
+                ApplicationAuthorizer.FindUnusedRules(services),
+                FindMissingKey(),
+                rules is null ? null : FindMissingTopics(rules),
+                FindDirectAuthorizerCall(),
+                FindSecondUserId(),
+            ];
             if (errors.Any(error => error is not null))
                 throw new InvalidOperationException(string.Join(Environment.NewLine, errors.OfType<string>()));
         };
@@ -69,6 +75,22 @@ internal sealed class AccessStartupCheck(IServiceProvider services) : IStartupFi
                         + "If the route is for backends, call RequirePresenceApiKey() on it instead."
                     : ""
             );
+    }
+
+    private string? FindDirectAuthorizerCall()
+    {
+        var namesTopics = services.GetRequiredService<IOptions<PresenceHubOptions>>().Value.Topics is not [];
+        if (!namesTopics || Endpoints.FirstOrDefault(TakesAuthorizer) is not { } route)
+            return null;
+
+        return $"The route {RouteOf(route)} calls IPresenceAuthorizer itself, which ignores AllowTopics and can serve any user's topic. "
+            + "Remove that parameter, and check access with await httpContext.MayReadPresenceTopicAsync(topic).";
+
+        static bool TakesAuthorizer(Endpoint endpoint)
+        {
+            var parameters = endpoint.Metadata.GetMetadata<MethodInfo>()?.GetParameters() ?? [];
+            return Array.Exists(parameters, parameter => parameter.ParameterType == typeof(IPresenceAuthorizer));
+        }
     }
 
     private string? FindSecondUserId() =>

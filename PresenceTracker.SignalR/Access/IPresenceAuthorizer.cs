@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Security.Claims;
 using PresenceTracker.Messages;
 
@@ -9,6 +10,8 @@ namespace PresenceTracker.SignalR.Access;
 /// <see cref="StandardPresenceAuthorizer"/>.
 /// </summary>
 /// <remarks>
+/// <para>An authorizer cannot admit more callers or keys than the options do. In an application with authentication or an API key,
+/// anonymous callers need <c>AllowAnonymous</c>. A key other than the user's ID needs <c>AllowOtherKeys</c>.</para>
 /// <para><see cref="MayJoinAsync"/>, <see cref="MayListAsync"/> and <see cref="MayWatchAsync"/> are called again for a client's open
 /// subscriptions when it sends a new token and after <see cref="Tracker.ReauthorizeAsync"/>. A subscription that is rejected then, or is
 /// not decided within 5 seconds, ends. A call that is in progress at that moment is canceled and repeated. Up to 16 topics of one
@@ -64,7 +67,7 @@ public interface IPresenceAuthorizer
     /// <summary>Decides whether the caller may send this message. By default, only a caller that is present in the topic may.</summary>
     /// <param name="key">
     /// The key under which the caller is present in the topic, which becomes the message's sender. Null if it is not present: such a
-    /// message looks like one from your backend, so you should usually deny it.
+    /// message looks like one from your backend, so it also needs the option <c>AllowOtherKeys</c>.
     /// </param>
     /// <param name="name">The message's name, such as <c>typing</c>.</param>
     ValueTask<PresenceAccess> MaySendAsync(
@@ -150,6 +153,9 @@ public sealed class PresenceAccess
 
     internal Refusal? Refusal { get; }
 
+    /// <summary>Whether it grants neither all nor a part.</summary>
+    internal bool IsDenied => Refusal is { Scope: GrantScope.None };
+
     /// <summary>Denies access with the code <see cref="PresenceErrorCode.Forbidden"/>.</summary>
     /// <param name="reason">The message that the caller receives.</param>
     public static PresenceAccess Refused(string reason) => Refused(reason, PresenceErrorCode.Forbidden);
@@ -193,6 +199,9 @@ public sealed record PresenceCaller(string ConnectionId, string? UserId, ClaimsP
 
     /// <summary>Set while the default rule for joining asks the rule for listing, or the reverse. An override may call back.</summary>
     internal bool IsForOtherRule { get; init; }
+
+    /// <summary>Set by the base methods during one check. See <see cref="TopicRule"/>.</summary>
+    internal StrongBox<bool>? HasAskedTopicRule { get; init; }
 
     /// <summary>Compares the public members.</summary>
     public bool Equals(PresenceCaller? other) =>

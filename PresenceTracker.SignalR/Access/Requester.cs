@@ -10,6 +10,8 @@ internal readonly record struct Requester(PresenceCaller Caller, bool HasApiKey,
 
     public Requester ForServerTracking() => WithTopicFromServer(true) with { Caller = Caller with { IsServerTracking = true } };
 
+    public Requester ForRoomGuest(bool isGuest) => isGuest && Trust == Trust.Topic ? this with { Trust = Trust.RoomGuest } : this;
+
     public Requester WithTopicFromServer(bool isFromServer) =>
         isFromServer && Trust == Trust.None ? this with { Trust = Trust.Topic } : this;
 }
@@ -21,6 +23,9 @@ internal enum Trust
 
     /// <summary>A method of the application's hub has named the topic.</summary>
     Topic,
+
+    /// <summary>A method of the application's hub has named the room, and the server has chosen the guest's key.</summary>
+    RoomGuest,
 
     /// <summary>A Blazor page has named the topic and the key.</summary>
     TopicAndKey,

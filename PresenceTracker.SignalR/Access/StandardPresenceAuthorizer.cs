@@ -10,8 +10,9 @@ namespace PresenceTracker;
 /// <para>An application without authentication and without an API key is open. In any other, anonymous callers get nothing, and users get
 /// the topics that <c>AllowTopics</c> names or your overrides allow. A user can only join under their user id, and can send to the topics
 /// that they have joined.</para>
-/// <para>An override replaces the rule of its method. Call the base method to keep it. If you override only one of
-/// <see cref="MayJoinAsync"/> and <see cref="MayListAsync"/>, your rule restricts the other too.</para>
+/// <para>An override replaces the rule of its method. The checks of the caller and the key, and <see cref="MayAccessTopicAsync"/>, apply
+/// even if it does not call the base method. If you override only one of <see cref="MayJoinAsync"/> and <see cref="MayListAsync"/>, your
+/// rule restricts the other too.</para>
 /// </remarks>
 public class StandardPresenceAuthorizer : IPresenceAuthorizer
 {
@@ -145,9 +146,10 @@ public class StandardPresenceAuthorizer : IPresenceAuthorizer
         CancellationToken token
     )
     {
-        if (granted.Refusal is { Scope: GrantScope.None })
+        if (granted.IsDenied)
             return granted;
 
+        caller.HasAskedTopicRule?.Value = true;
         var access = await MayAccessTopicAsync(caller, topic, token).ConfigureAwait(false);
         return access == PresenceAccess.Allowed ? granted : access;
     }

@@ -31,12 +31,18 @@ public sealed class PresenceHubOptions
     public bool AllowConcurrentHubCode { get; set; }
 
     /// <summary>
-    /// Whether clients without an authenticated user or the API key are admitted. Default: null, which admits them in an application with
-    /// neither authentication nor an API key, and elsewhere only if the authorizer does. True lets them read the topics of
-    /// <see cref="AllowTopics"/>, and be guests on Blazor pages. They can then also join those topics, unless the application has
-    /// authentication. False rejects them whatever the authorizer says, except in the topics of <see cref="AllowAnonymousReads"/>.
+    /// Whether clients without an authenticated user or the API key are admitted. Default: null, which admits them only in an application
+    /// with neither authentication nor an API key. True lets them read the topics of <see cref="AllowTopics"/> or those that the authorizer
+    /// allows, and be guests in rooms and on Blazor pages. They can then also join those topics, unless the application has authentication.
+    /// False rejects them in any application. The topics of <see cref="AllowAnonymousReads"/> are readable in every case.
     /// </summary>
     public bool? AllowAnonymous { get; set; }
+
+    /// <summary>
+    /// Whether the authorizer can let a client join under a key that is not its user ID, or send a message without a sender. Set it only
+    /// if your <c>MayJoinAsync</c> and <c>MaySendAsync</c> check the key themselves or call their base methods. Default: false.
+    /// </summary>
+    public bool AllowOtherKeys { get; set; }
 
     /// <summary>
     /// Whether Phoenix and Supabase clients receive a message payload that is not a JSON object as <c>{"value": payload}</c>. Their

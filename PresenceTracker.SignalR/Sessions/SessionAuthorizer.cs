@@ -100,7 +100,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
             checks |= Checks.List;
         if (checks.HasFlag(Checks.Join))
         {
-            join = await policy.CheckJoinAsync(requester, topic, spec.AccessKey!, token).ConfigureAwait(false);
+            join = await policy.CheckJoinAsync(requester.ForRoomGuest(spec.IsGuest), topic, spec.AccessKey!, token).ConfigureAwait(false);
             if (MayStayWithoutPresence(attempt, join))
                 answer = answer with { JoinRefusal = join };
             else if (!checks.HasFlag(Checks.ServerJoin))

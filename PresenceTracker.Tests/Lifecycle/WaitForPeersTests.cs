@@ -37,6 +37,22 @@ public sealed class WaitForPeersTests : VirtualNodesTest
         Assert.NotNull(node.FindBan(Room, "troll"));
     }
 
+    [Fact]
+    public async Task A_ban_is_not_looked_up_before_the_node_has_loaded_it()
+    {
+        var old = await StartWithBanAsync();
+        var node = StartDiscovering(_ => { });
+
+        var lookup = node.FindBanAsync(Room, "troll").AsTask();
+        await AssertWaitsForAsync("DiscoveryCallback", node);
+        Assert.False(lookup.IsCompleted);
+        Assert.Equal(PresenceErrorCode.Unavailable, Assert.ThrowsAny<PresenceException>(node.ListBans).Code);
+
+        _found = [old.Self.Address];
+        await Time.UntilAsync(() => lookup.IsCompleted);
+        Assert.NotNull(await lookup);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

@@ -98,6 +98,13 @@ internal sealed class HubApp : WebServer
             .Configure<PresenceHubOptions>(options => options.AllowTopics("*", "room:*", "online", "realtime-private:*").AllowStatus())
             .Configure<PresenceApiOptions>(api => api.AllowBackendsWithoutKey = true);
 
+    /// <summary>Lets the authorizer admit anonymous callers and any key. Pass this method as <c>configure</c>.</summary>
+    public static void TrustAuthorizer(PresenceHubOptions options)
+    {
+        options.AllowAnonymous = true;
+        options.AllowOtherKeys = true;
+    }
+
     /// <summary>Replaces the clock for batching, which is not the application's. Pass the result as <c>add</c>.</summary>
     public static Action<IServiceCollection> BatchingClock(TimeProvider time) =>
         services => services.AddSingleton(TimeProvider.System).Configure<PresenceTrackerOptions>(options => options.WithSystemClock(time));

@@ -22,12 +22,23 @@ internal sealed partial class SocketClient : IDisposable, IAsyncDisposable
     public static Task<SocketClient> ConnectAsync(Uri host, string query = "?vsn=2.0.0", params string[] protocols) =>
         ConnectToAsync(UrlOf(host, query), protocols);
 
-    public static async Task<SocketClient> ConnectToAsync(Uri socket, params string[] protocols) =>
-        new(
-            InMemoryServers.Owns(socket)
-                ? await InMemoryServers.ConnectAsync(socket, protocols, [], default).InTime()
-                : await OpenAsync(socket, handler: null, options => Array.ForEach(protocols, options.AddSubProtocol))
-        );
+    public static Task<SocketClient> ConnectToAsync(Uri socket, params string[] protocols) =>
+        ConnectToAsync(socket, headers: [], protocols);
+
+    public static async Task<SocketClient> ConnectToAsync(Uri socket, Dictionary<string, string> headers, params string[] protocols)
+    {
+        if (InMemoryServers.Owns(socket))
+            return new(await InMemoryServers.ConnectAsync(socket, protocols, headers, default).InTime());
+
+        return new(await OpenAsync(socket, handler: null, Configure));
+
+        void Configure(ClientWebSocketOptions options)
+        {
+            Array.ForEach(protocols, options.AddSubProtocol);
+            foreach (var (name, value) in headers)
+                options.SetRequestHeader(name, value);
+        }
+    }
 
     /// <summary>Connects without validating the server's certificate.</summary>
     public static async Task<SocketClient> ConnectTrustingAsync(Uri host) =>

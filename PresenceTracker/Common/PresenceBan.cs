@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace PresenceTracker;
 
-/// <summary>A ban created with <see cref="Tracker.BanAsync"/> and returned by <see cref="Tracker.FindBan"/>.</summary>
+/// <summary>A ban created with <see cref="Tracker.BanAsync"/> and returned by <see cref="Tracker.FindBanAsync"/>.</summary>
 /// <param name="Until">When the ban expires.</param>
 /// <param name="Reason">A human-readable reason; may be empty.</param>
 /// <param name="Topic">The topic that the ban applies to; null for all topics.</param>

@@ -1,14 +1,11 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Logging;
 
 namespace PresenceTracker.Handlers;
 
 /// <summary>Finds out how the application has registered its authorizer, enricher and handlers. A built container does not tell.</summary>
-internal sealed partial class CallbackLifetimes(IServiceCollection services, IServiceProvider provider)
+internal sealed class CallbackLifetimes(IServiceCollection services, IServiceProvider provider)
 {
-    private readonly ILogger _logger = provider.GetRequiredService<ILogger<CallbackLifetimes>>();
-
     public static void AddTo(IServiceCollection services) =>
         services.TryAddSingleton(provider => new CallbackLifetimes(services, provider));
 
@@ -27,16 +24,31 @@ internal sealed partial class CallbackLifetimes(IServiceCollection services, ISe
             ? createScoped(provider.GetRequiredService<IServiceScopeFactory>())
             : provider.GetService<TService>();
 
-    public void WarnOfUnusedHandlers()
+    /// <summary>Returns a class that implements the service, but is registered as itself or as a base class.</summary>
+    public Type? FindUnderOtherType<TService>() =>
+        services
+            .Where(service => !service.IsKeyedService && service.ServiceType != typeof(TService))
+            .Where(service => service.ServiceType.IsAssignableTo(typeof(TService)))
+            .Select(ClassOf)
+            .FirstOrDefault();
+
+    /// <exception cref="InvalidOperationException">A handler is registered, but would receive no events.</exception>
+    public void CheckHandlers()
     {
-        if (RegistrationsOf<IPresenceHandler>() is not [] && RegistrationsOf<RegisteredHandlers>() is [])
-            LogUnusedHandler();
+        if (RegistrationsOf<RegisteredHandlers>() is not [])
+            return;
+
+        var handler = RegistrationsOf<IPresenceHandler>().Select(ClassOf).FirstOrDefault() ?? FindUnderOtherType<IPresenceHandler>();
+        if (handler is null)
+            return;
+
+        var name = handler.IsInterface ? "YourHandler" : handler.Name;
+        throw new InvalidOperationException(
+            $"The {handler.Name} that is registered would receive no events. "
+                + $"Register it with builder.Services.AddPresenceHandler<{name}>() or AddScopedPresenceHandler<{name}>()."
+        );
     }
 
-    [LoggerMessage(
-        5010,
-        LogLevel.Warning,
-        "An IPresenceHandler is registered but receives no events. Register it with AddPresenceHandler or AddScopedPresenceHandler."
-    )]
-    private partial void LogUnusedHandler();
+    private static Type ClassOf(ServiceDescriptor registration) =>
+        registration.ImplementationType ?? registration.ImplementationInstance?.GetType() ?? registration.ServiceType;
 }

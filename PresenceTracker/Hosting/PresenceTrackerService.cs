@@ -28,8 +28,8 @@ internal sealed class PresenceTrackerService(
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
+        services.GetRequiredService<CallbackLifetimes>().CheckHandlers();
         var node = _node ??= NodeOf(services);
-        services.GetRequiredService<CallbackLifetimes>().WarnOfUnusedHandlers();
 
         // The server must not accept a banned user just after a restart.
         await node.Tracker.WaitForStoreAsync(cancellationToken).ConfigureAwait(false);

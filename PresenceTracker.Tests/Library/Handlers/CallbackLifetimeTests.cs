@@ -1,10 +1,12 @@
 using System.Threading.Channels;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.Handlers;
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Enrichment;
+using PresenceTracker.Tests.SignalR.Access;
 
 namespace PresenceTracker.Tests.Library.Handlers;
 
@@ -106,18 +108,32 @@ public sealed class CallbackLifetimeTests : WebServerTest
         string Describe() => string.Join(", ", created.Select(handler => $"{handler}").Order(StringComparer.Ordinal));
     }
 
-    [Fact]
-    public async Task A_registration_that_has_no_effect_causes_a_warning()
+    [Theory]
+    [InlineData("second authorizer", "Put all rules into one class")]
+    [InlineData("second authorizer from a factory", "Put all rules into one class")]
+    [InlineData("authorizer as its own type", "AddPresenceAuthorizer<ClaimsPresenceAuthorizer>()")]
+    [InlineData("handler as its interface", "AddPresenceHandler<Callback>()")]
+    [InlineData("handler as its own type", "AddPresenceHandler<Callback>()")]
+    public async Task A_registration_that_would_drop_rules_or_events_fails_the_start(string mistake, string remedy)
     {
-        await StartAsync(services =>
-            services
-                .AddPresenceAuthorizer<Callback>()
-                .AddScoped<IPresenceAuthorizer, ClaimsPresenceAuthorizer>()
-                .AddScoped<IPresenceHandler, Callback>()
-        );
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => DefaultsApp.StartAsync(Add, app => app.MapPresenceHub()));
 
-        AssertLogged("IPresenceAuthorizer is registered 2 times");
-        AssertLogged("IPresenceHandler is registered but receives no events");
+        Assert.Contains(remedy, error.Message, StringComparison.Ordinal);
+
+        void Add(WebApplicationBuilder builder)
+        {
+            var services = builder.Services.AddSignalR().AddPresence().Services.AddSingleton(_calls).AddScoped<ScopedService>();
+            _ = mistake switch
+            {
+                "second authorizer" => services.AddPresenceAuthorizer<Callback>().AddSingleton<IPresenceAuthorizer, OpenAuthorizer>(),
+                "second authorizer from a factory" => services
+                    .AddScoped<IPresenceAuthorizer>(_ => new OpenAuthorizer())
+                    .AddPresenceAuthorizer<Callback>(),
+                "authorizer as its own type" => services.AddSingleton<ClaimsPresenceAuthorizer>(),
+                "handler as its interface" => services.AddScoped<IPresenceHandler, Callback>(),
+                _ => services.AddScoped<Callback>().AddPresenceAuthorizer<OpenAuthorizer>(),
+            };
+        }
     }
 
     private void AssertLogged(string text) => Assert.Single(_log.Entries, entry => entry.Text.Contains(text, StringComparison.Ordinal));

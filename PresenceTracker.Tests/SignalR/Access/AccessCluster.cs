@@ -49,6 +49,12 @@ public abstract class AccessCluster : IAsyncLifetime
     /// <returns>The token that the user would get now; empty if none.</returns>
     internal abstract string TokenOf(Visitor visitor);
 
+    /// <summary>What a browser adds to each of the user's requests.</summary>
+    internal virtual Dictionary<string, string> HeadersOf(Visitor visitor) => [];
+
+    /// <returns>A token with which a hub connection starts, before SignalR refreshes it; null for no refresh.</returns>
+    internal virtual string? FirstTokenOf(Visitor visitor) => null;
+
     internal virtual BlazorPage NewPage(Visitor visitor) => throw new NotSupportedException("This cluster serves no Blazor pages.");
 }
 
@@ -104,8 +110,14 @@ public class ApplicationCluster : AccessCluster
         Pages = pages.BuildServiceProvider();
     }
 
-    protected virtual void Configure(PresenceHubOptions options) =>
-        (options.CountInterval, options.RenewTokensInPlace) = (TimeSpan.FromMilliseconds(20), true);
+    protected virtual void Configure(PresenceHubOptions options)
+    {
+        options.CountInterval = TimeSpan.FromMilliseconds(20);
+        options.RenewTokensInPlace = true;
+
+        // Members send without having joined.
+        options.AllowOtherKeys = true;
+    }
 }
 
 /// <summary>Allows everything to members who have not signed out, and nothing to others.</summary>

@@ -94,6 +94,14 @@ public sealed class AccessStartupTests : WebServerTest
         static void Add(IServiceCollection services) => services.AddSingleton<IUserIdProvider, ConnectionAsUser>();
     }
 
+    [Fact]
+    public Task A_route_that_asks_the_authorizer_itself_would_bypass_the_named_topics() =>
+        AssertFailsAsync(
+            "MayReadPresenceTopicAsync(",
+            services => TestTokens.AddTo(services.Configure<PresenceHubOptions>(hub => hub.AllowTopics("user:{sub}"))),
+            "own route with the authorizer"
+        );
+
     private static void Map(WebApplication app, string endpoint) =>
         _ = endpoint switch
         {
@@ -105,6 +113,7 @@ public sealed class AccessStartupTests : WebServerTest
             "api for users" => app.MapPresenceApi().RequireAuthorization(),
             "api with a policy" => app.MapPresenceApi().RequireAuthorization("backends"),
             "page" => app.MapPresencePage(),
+            "own route with the authorizer" => app.MapGet("/history", (IPresenceAuthorizer rules) => $"{rules}"),
             "hub for backends" => (IEndpointConventionBuilder)app.MapPresenceHub().RequirePresenceApiKey(),
             _ => throw new ArgumentOutOfRangeException(nameof(endpoint)),
         };

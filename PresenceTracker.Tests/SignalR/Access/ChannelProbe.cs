@@ -27,10 +27,13 @@ internal sealed class ChannelProbe(bool polls, ChannelKind kind) : Probe
     public override async Task OpenAsync(Visitor visitor)
     {
         var (socket, token) = IsSupabase ? (visitor.Cluster.SupabasePath, "") : ("/socket", visitor.Token);
-        (_http, _path) = (visitor.Server.Http, $"{socket}/{(polls ? "longpoll" : "websocket")}?vsn=2.0.0&access_token={token}");
+        _path = $"{socket}/{(polls ? "longpoll" : "websocket")}?vsn=2.0.0&access_token={token}";
+        _http = new(InMemoryServers.HandlerFor(visitor.Server.Url)) { BaseAddress = visitor.Server.Url, Timeout = Expect.WaitTimeout };
+        foreach (var (name, value) in visitor.Headers)
+            _http.DefaultRequestHeaders.Add(name, value);
         if (polls)
         {
-            var opened = (await _http.GetFromJsonAsync<JsonObject>(_path))!;
+            var opened = (await (await _http.GetAsync(_path)).Content.ReadFromJsonAsync<JsonObject>())!;
             _path += "&token=" + opened["token"];
             Record(opened.ToJsonString());
         }
@@ -38,7 +41,11 @@ internal sealed class ChannelProbe(bool polls, ChannelKind kind) : Probe
         {
             try
             {
-                _socket = await SocketClient.ConnectToAsync(new Uri($"ws://{visitor.Server.Url.Authority}{_path}"));
+                _socket = await SocketClient.ConnectToAsync(new Uri($"ws://{visitor.Server.Url.Authority}{_path}"), visitor.Headers);
+            }
+            catch (WebSocketException refused) when (refused.Message.Contains("'403'", StringComparison.Ordinal))
+            {
+                RecordCode("Forbidden");
             }
             catch (WebSocketException refused) when (refused.Message.Contains("'401'", StringComparison.Ordinal))
             {
@@ -100,6 +107,7 @@ internal sealed class ChannelProbe(bool polls, ChannelKind kind) : Probe
         await _end.CancelAsync();
         _socket?.Dispose();
         await _reading;
+        _http.Dispose();
         _end.Dispose();
     }
 

@@ -1,4 +1,6 @@
+using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Hubs;
 
@@ -187,7 +189,11 @@ public sealed class DefaultAccessTests : WebServerTest
     public async Task An_authorizer_that_admits_guests_needs_no_list_and_opens_no_room_to_the_built_in_hub()
     {
         var app = await StartWithUsersAsync(
-            signalR => signalR.AddPresenceRooms<OwnHub, Member>().Services.AddPresenceAuthorizer<GuestRules>(),
+            signalR =>
+                signalR
+                    .AddPresenceRooms<OwnHub, Member>()
+                    .AddPresence(options => options.AllowAnonymous = true)
+                    .Services.AddPresenceAuthorizer<GuestRules>(),
             web =>
             {
                 web.MapPresenceHub();
@@ -201,6 +207,80 @@ public sealed class DefaultAccessTests : WebServerTest
         Assert.Single(app.Tracker.List("room:board"));
         await (await ConnectAsync(app, user: null)).AssertRejectedAsync(Closed, "Watch", "room:board");
         await (await ConnectAsync(app, "bob")).AssertRejectedAsync(Closed, "Join", "room:board", null, null);
+    }
+
+    [Fact]
+    public async Task An_own_route_gets_the_answer_of_the_hub_about_reading_a_topic()
+    {
+        var app = await StartWithUsersAsync(
+            signalR =>
+                signalR
+                    .AddPresenceRooms<OwnHub, Member>()
+                    .AddPresence(options => options.AllowTopics("chat:*", "user:{sub}").AllowAnonymousReads("lobby")),
+            web =>
+            {
+                web.MapPresenceHub();
+                web.MapGet("/history", (HttpContext context, string topic) => context.MayReadPresenceTopicAsync(topic));
+            }
+        );
+        await app.Tracker.BanAsync("bob", TimeSpan.FromMinutes(1), topic: "chat:banned");
+
+        List<string> readable = [];
+        foreach (var user in (string?[])[null, "bob"])
+        {
+            var client = await ConnectAsync(app, user);
+            var token = user is null ? "" : TestTokens.For(user);
+            foreach (var topic in (string[])["chat:1", "chat:banned", "user:bob", "user:ann", "room:1", "lobby", Tracker.BansTopic, ""])
+            {
+                var mayRead = bool.Parse(await app.Http.GetStringAsync($"/history?topic={topic}&access_token={token}"));
+                Assert.Equal(mayRead, await Record.ExceptionAsync(() => client.CallAsync("ListenToTopic", topic)) is null);
+                if (mayRead)
+                    readable.Add($"{user} {topic}");
+            }
+        }
+
+        Assert.Equal([" lobby", "bob chat:1", "bob user:bob", "bob lobby"], readable);
+    }
+
+    [Fact]
+    public async Task A_direct_call_of_an_authorizer_without_a_rule_for_topics_allows_no_topic()
+    {
+        var access = await new StandardPresenceAuthorizer().MayListAsync(new("connection", "bob", User: null), "user:ann", default);
+
+        Assert.Contains("MayReadPresenceTopicAsync", access.Reason, StringComparison.Ordinal);
+    }
+
+    /// <summary>SignalR applies the fallback policy to each hub method that has any attribute, even on an anonymous endpoint.</summary>
+    [Fact]
+    public async Task Under_a_fallback_policy_the_methods_of_an_anonymous_presence_hub_stay_callable()
+    {
+        var app = await StartWithUsersAsync(
+            signalR =>
+                signalR
+                    .AddPresence(options => options.AllowTopics(Room).AllowAnonymousReads(Room))
+                    .Services.AddAuthorizationBuilder()
+                    .SetFallbackPolicy(new AuthorizationPolicyBuilder().RequireRole("staff").Build()),
+            web => web.MapPresenceHub().AllowAnonymous()
+        );
+        var (visitor, bob) = (await ConnectAsync(app, user: null), await ConnectAsync(app, "bob"));
+        await visitor.CallAsync("Watch", Room);
+        await bob.JoinAsync(Room, "bob");
+
+        foreach (var method in typeof(PresenceHub).GetMethods().Where(method => method.DeclaringType == typeof(PresenceHub)))
+        {
+            var arguments = Array.ConvertAll(method.GetParameters(), parameter => SampleOf(parameter.ParameterType));
+            var error = await Record.ExceptionAsync(() => bob.CallAsync(method.Name, arguments));
+            Assert.DoesNotMatch("unauthorized|binding|due to an error", error?.Message ?? "");
+        }
+
+        static object? SampleOf(Type type) =>
+            type.Name switch
+            {
+                nameof(String) => "0123456789abcdef",
+                nameof(Int32) => 0,
+                nameof(JsonElement) => new { },
+                _ => type == typeof(IReadOnlyList<string>) ? Array.Empty<string>() : null,
+            };
     }
 
     [Fact]

@@ -20,8 +20,10 @@ internal sealed class HttpProbe(string route, string query = "", string body = "
         {
             Content = method == "POST" ? new StringContent(body.Replace("{topic}", topic), Encoding.UTF8, "application/json") : null,
         };
-        if (visitor.User is not null)
+        if (visitor.User is not null && visitor.Headers.Count == 0)
             request.Headers.Authorization = new("Bearer", visitor.Token);
+        foreach (var (name, value) in visitor.Headers)
+            request.Headers.Add(name, value);
 
         var response = await visitor.Server.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         _reading = ReadAsync(response);

@@ -11,9 +11,14 @@ internal sealed partial class HubProbe(HttpTransportType transport, bool withNot
 
     public override async Task OpenAsync(Visitor visitor)
     {
+        var firstToken = visitor.Cluster.FirstTokenOf(visitor);
         _connection = InMemoryServers
             .ConnectionBuilder()
-            .WithUrl(visitor.Server.Hub, transport, http => http.AccessTokenProvider = () => Task.FromResult<string?>(visitor.Token))
+            .WithUrl(visitor.Server.Hub, transport, http =>
+            {
+                http.Headers = visitor.Headers;
+                http.AccessTokenProvider = () => Task.FromResult<string?>(firstToken ?? visitor.Token);
+            })
             .Build();
         foreach (
             var name in (string[])
@@ -52,6 +57,13 @@ internal sealed partial class HubProbe(HttpTransportType transport, bool withNot
         try
         {
             await _connection.StartAsync().InTime();
+            if (Interlocked.Exchange(ref firstToken, null) is not null)
+            {
+                // The server has finished the handshake only when it answers a call.
+                await _connection.InvokeAsync("GetPresenceUserId").InTime();
+                await _connection.RefreshAuthenticationAsync().InTime();
+            }
+
             foreach (var method in withNotices ? methods.Prepend("EnablePresenceNotices") : methods)
             {
                 Record($"{await _connection.InvokeCoreAsync<JsonElement>(method, ArgumentsOf(method, visitor)).InTime()}");
@@ -64,6 +76,10 @@ internal sealed partial class HubProbe(HttpTransportType transport, bool withNot
         catch (HttpRequestException refused) when (refused.StatusCode == HttpStatusCode.Unauthorized)
         {
             await RecordRejectionAsync(visitor, new(HttpMethod.Post, $"{visitor.Server.Hub}/negotiate?access_token={visitor.Token}"));
+        }
+        catch (HttpRequestException refused) when (refused.StatusCode == HttpStatusCode.Forbidden)
+        {
+            RecordCode("Forbidden");
         }
         catch (HubException refused)
         {

@@ -53,7 +53,7 @@ public sealed class NewTokenTests : WebServerTest
     [Fact]
     public async Task A_ban_reaches_a_connection_that_has_dropped_its_token()
     {
-        var app = await StartAsync();
+        var app = await StartAsync(options => options.AllowAnonymous = true);
         var client = await JoinAsync(app, TestTokens.For("bob"), "lobby");
         await client.SendAndExpectAsync(NewToken("anon").Replace("staff", "lobby"), Accepted.Replace("staff", "lobby"));
 
@@ -179,7 +179,7 @@ public sealed class NewTokenTests : WebServerTest
     [Fact]
     public async Task A_long_polling_hub_connection_cannot_take_on_another_user()
     {
-        var app = await StartAsync();
+        var app = await StartAsync(options => options.AllowAnonymous = true);
         var token = "";
         var client = DisposeAfterTest(
             new HubConnectionBuilder()
@@ -238,7 +238,11 @@ public sealed class NewTokenTests : WebServerTest
     [Fact]
     public async Task Invalid_Supabase_tokens_are_rate_limited_and_a_repeated_one_is_free()
     {
-        var app = await StartAsync(options => options.CallsBurst = 4);
+        var app = await StartAsync(options =>
+        {
+            options.CallsBurst = 4;
+            options.AllowAnonymous = true;
+        });
         var client = await JoinAsync(app, "anon", "lobby");
 
         foreach (var token in (string[])["anon", "anon", "anon", "bad1", "bad2", "bad3"])

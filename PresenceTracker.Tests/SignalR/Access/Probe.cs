@@ -80,6 +80,8 @@ internal sealed record Visitor(AccessCluster Cluster, string Topic, string? User
 
     public string Token => Cluster.TokenOf(this);
 
+    public Dictionary<string, string> Headers => Cluster.HeadersOf(this);
+
     /// <summary>What the application puts before the name in the token to form the user ID.</summary>
     public string KeyPrefix { get; init; } = "";
 

@@ -1,5 +1,9 @@
+using System.Security.Claims;
+using Microsoft.AspNetCore.Authentication.Cookies;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.DataProtection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Blazor;
@@ -17,6 +21,12 @@ public enum AccessSetup
     TopicRule,
     JoinRule,
     ListRule,
+    OverridesWithoutBaseMethods,
+    RefreshedToken,
+    Cookie,
+    CookieFromAnotherSite,
+    Basic,
+    BasicFromAnotherSite,
 }
 
 /// <summary>
@@ -40,6 +50,12 @@ public sealed class SetupTableTests : WebServerTest
         [AccessSetup.TopicRule] = ["", "", "", "", "RWrw", ""],
         [AccessSetup.JoinRule] = ["", "", "", "", "RWrw", ""],
         [AccessSetup.ListRule] = ["", "", "", "", "RWrw", ""],
+        [AccessSetup.OverridesWithoutBaseMethods] = ["", "", "RWSrw", "RWSrw", "RWSrw", "RWSrw"],
+        [AccessSetup.RefreshedToken] = ["", "", "", "", "RW", ""],
+        [AccessSetup.Cookie] = ["", "", "", "", "RWrw", ""],
+        [AccessSetup.CookieFromAnotherSite] = ["", "", "", "", "rw", ""],
+        [AccessSetup.Basic] = ["", "", "", "", "RWrw", ""],
+        [AccessSetup.BasicFromAnotherSite] = ["", "", "", "", "rw", ""],
     };
 
     public static TheoryData<AccessSetup> Setups => [.. Enum.GetValues<AccessSetup>()];
@@ -89,8 +105,7 @@ public sealed class SetupTableTests : WebServerTest
             { NeedsPresence: true } when !cluster.HasApiKey => true,
 
             // These routes reveal the names of topics, so only a rule for listing can stand in for the API key.
-            { Route: "GET /api/events" or "GET /api/keys/{key}" } when cluster is { HasApiKey: true, Setup: not AccessSetup.ListRule } =>
-                false,
+            { Route: "GET /api/events" or "GET /api/keys/{key}" } when cluster is { HasApiKey: true, HasRuleForListing: false } => false,
             { IsTopicScoped: false } => rights.Contains('S'),
             _ => rights.Contains(row.Joins || row.Route.StartsWith("POST ", StringComparison.Ordinal) ? 'W' : 'R'),
         };
@@ -115,34 +130,69 @@ public sealed class SetupTableTests : WebServerTest
             : $"{row.Route} {row.Kind}: {visitor.Key} in {visitor.Topic} got {probe.Code ?? "access"}.";
     }
 
-    private static bool IsMember(PresenceCaller caller, string topic) =>
-        caller.UserId?.StartsWith("member", StringComparison.Ordinal) == true && topic.Contains(":named", StringComparison.Ordinal);
+    private static bool IsMember(string? user) => user?.StartsWith("member", StringComparison.Ordinal) == true;
+
+    private static bool IsNamed(string topic) => topic.Contains(":named", StringComparison.Ordinal);
+
+    private static bool IsMember(PresenceCaller caller, string topic) => IsMember(caller.UserId) && IsNamed(topic);
 
     private static ValueTask<PresenceAccess> AllowMembers(PresenceCaller caller, string topic) =>
         new(IsMember(caller, topic) ? PresenceAccess.Allowed : PresenceAccess.Refused("Members only."));
 
     private sealed class Application(AccessSetup setup) : AccessCluster
     {
-        public AccessSetup Setup => setup;
+        public bool HasRuleForListing => setup is AccessSetup.ListRule or AccessSetup.OverridesWithoutBaseMethods;
 
         public bool HasApiKey => setup >= AccessSetup.ApiKey;
 
-        internal override IEnumerable<string> OperatorRoutes => HasApiKey ? AccessTable.OperatorRoutes : [];
+        internal override IEnumerable<string> OperatorRoutes => HasApiKey && !IsFromAnotherSite ? AccessTable.OperatorRoutes : [];
 
         internal override IEnumerable<AccessRow> Rows =>
             AccessTable.RowsWithPresentSenders.DistinctBy(row => (row.Route, row.Kind.Split(" over ")[0]));
 
-        private bool HasUsers => setup > AccessSetup.ApiKey;
+        private bool HasTokens => setup is > AccessSetup.ApiKey and < AccessSetup.Cookie;
+
+        private bool HasCookies => setup is AccessSetup.Cookie or AccessSetup.CookieFromAnotherSite;
+
+        private bool HasBasic => setup is AccessSetup.Basic or AccessSetup.BasicFromAnotherSite;
+
+        private bool IsFromAnotherSite => setup is AccessSetup.CookieFromAnotherSite or AccessSetup.BasicFromAnotherSite;
 
         public override async Task InitializeAsync() => Moderator = Edge = await DefaultsApp.StartAsync(Add, Map, "http://127.0.0.1:0");
 
-        internal override string TokenOf(Visitor visitor) => HasUsers && visitor.User is not null ? TestTokens.For(visitor.User) : "";
+        internal override string TokenOf(Visitor visitor) =>
+            HasTokens && visitor.User is { } user ? TestTokens.For(user, role: IsMember(user) ? "member" : "other") : "";
+
+        // The first token has the other role, and expires earlier.
+        internal override string? FirstTokenOf(Visitor visitor) =>
+            setup == AccessSetup.RefreshedToken && visitor.User is { } user
+                ? TestTokens.For(user, DateTimeOffset.UtcNow.AddDays(1), role: IsMember(user) ? "other" : "member")
+                : null;
+
+        internal override Dictionary<string, string> HeadersOf(Visitor visitor)
+        {
+            if (visitor.User is not { } user || !(HasCookies || HasBasic))
+                return [];
+
+            return new()
+            {
+                ["Origin"] = IsFromAnotherSite ? "https://other.example" : Edge.Url.GetLeftPart(UriPartial.Authority),
+                [HasCookies ? "Cookie" : "Authorization"] = HasCookies ? CookieOf(user) : BasicAuthentication.For(user),
+            };
+        }
 
         internal override BlazorPage NewPage(Visitor visitor) => new(Edge.Services, visitor.User);
 
-        private static void Map(WebApplication app)
+        private string CookieOf(string user)
         {
-            app.MapPresenceHub();
+            var options = Edge.Services.GetRequiredService<IOptionsMonitor<CookieAuthenticationOptions>>().Get("Cookies");
+            var principal = new ClaimsPrincipal(new ClaimsIdentity([new(ClaimTypes.NameIdentifier, user)], "password"));
+            return $"{options.Cookie.Name}={options.TicketDataFormat.Protect(new(principal, "Cookies"))}";
+        }
+
+        private void Map(WebApplication app)
+        {
+            app.MapPresenceHub("/hubs/presence", options => options.EnableAuthenticationRefresh = setup == AccessSetup.RefreshedToken);
             app.MapPresenceSocket();
             app.MapPresenceBroadcast();
             app.MapPresenceApi();
@@ -155,8 +205,12 @@ public sealed class SetupTableTests : WebServerTest
             builder.Environment.EnvironmentName = HasApiKey ? Environments.Production : Environments.Development;
             services.AddPresenceApi(api => api.ApiKey = HasApiKey ? ApiKey : null).AddServerSideBlazor().AddPresence();
             var signalR = services.AddSignalR().AddPresence(Configure);
-            if (HasUsers)
+            if (HasTokens)
                 TestTokens.AddTo(services);
+            if (HasBasic)
+                BasicAuthentication.AddTo(services);
+            if (HasCookies)
+                services.AddAuthentication().AddCookie(cookie => cookie.DataProtectionProvider = new EphemeralDataProtectionProvider());
             if (setup == AccessSetup.NoIdentityWithRooms)
             {
                 signalR.AddPresenceRooms<FirstHub, FirstMeta>(rooms => rooms.TopicPrefix = "room:unnamed");
@@ -165,9 +219,11 @@ public sealed class SetupTableTests : WebServerTest
 
             _ = setup switch
             {
-                AccessSetup.TopicRule => services.AddPresenceAuthorizer<TopicRule>(),
+                AccessSetup.TopicRule or >= AccessSetup.Cookie => services.AddPresenceAuthorizer<TopicRule>(),
                 AccessSetup.JoinRule => services.AddPresenceAuthorizer<JoinRule>(),
                 AccessSetup.ListRule => services.AddPresenceAuthorizer<ListRule>(),
+                AccessSetup.OverridesWithoutBaseMethods => services.AddPresenceAuthorizer<ForgetfulRules>(),
+                AccessSetup.RefreshedToken => services.AddPresenceAuthorizer<RoleRule>(),
                 _ => services,
             };
         }
@@ -196,6 +252,29 @@ public sealed class SetupTableTests : WebServerTest
     {
         public override ValueTask<PresenceAccess> MayAccessTopicAsync(PresenceCaller caller, string topic, CancellationToken token) =>
             AllowMembers(caller, topic);
+    }
+
+    // A Blazor page of this table has no token, and so no role.
+    private sealed class RoleRule : StandardPresenceAuthorizer
+    {
+        public override ValueTask<PresenceAccess> MayAccessTopicAsync(PresenceCaller caller, string topic, CancellationToken token) =>
+            new(caller.User!.IsInRole("member") && IsNamed(topic) ? PresenceAccess.Allowed : PresenceAccess.Refused("Members only."));
+    }
+
+    // Each rule is about something else than the caller, as a limit on seats is.
+    private sealed class ForgetfulRules : StandardPresenceAuthorizer
+    {
+        public override ValueTask<PresenceAccess> MayJoinAsync(PresenceCaller caller, string topic, string key, CancellationToken token) =>
+            new(PresenceAccess.Allowed);
+
+        public override ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken token) =>
+            new(PresenceAccess.Allowed);
+
+        public override ValueTask<PresenceAccess> MayWatchAsync(
+            PresenceCaller caller,
+            IReadOnlyCollection<string> keys,
+            CancellationToken token
+        ) => new(PresenceAccess.Allowed);
     }
 
     private sealed class JoinRule : StandardPresenceAuthorizer

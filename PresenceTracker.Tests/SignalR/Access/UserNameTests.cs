@@ -1,4 +1,5 @@
 using System.Security.Claims;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Hubs;
@@ -28,7 +29,11 @@ public sealed class UserNameTests : SessionTest
     [Fact]
     public async Task An_anonymous_client_and_a_field_without_a_selector_keep_their_values()
     {
-        await StartAsync(options => options.UseUserAvatar(_ => "/bob.png"));
+        await StartAsync(options =>
+        {
+            options.UseUserAvatar(_ => "/bob.png");
+            HubApp.TrustAuthorizer(options);
+        });
         var bob = await ConnectAsync(ClientProtocol.Hub, "bob", A);
 
         await bob.SucceedsAsync(bob.UpdateAsync(A, new { name = "Bobby" }));
@@ -41,7 +46,9 @@ public sealed class UserNameTests : SessionTest
     [Fact]
     public async Task The_authorizer_stamps_a_meta_that_has_the_name()
     {
-        await StartAsync(UseProfile, services => services.AddSingleton<IPresenceAuthorizer, ShoutingAuthorizer>());
+        await StartAsync(UseProfile, services =>
+            services.RemoveAll<IPresenceAuthorizer>().AddSingleton<IPresenceAuthorizer, ShoutingAuthorizer>()
+        );
 
         await ConnectAsync(ClientProtocol.Hub, "bob", A);
 

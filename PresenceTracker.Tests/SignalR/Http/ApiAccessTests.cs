@@ -38,8 +38,10 @@ public sealed class ApiAccessTests
     [Fact]
     public async Task The_authorizer_controls_reads_unless_the_request_has_the_API_key()
     {
-        await using var app = await HubApp.StartInMemoryAsync(authorizer: new LobbyOnlyAuthorizer(), add: services =>
-            services.Configure<PresenceApiOptions>(api => api.ApiKey = Key)
+        await using var app = await HubApp.StartInMemoryAsync(
+            authorizer: new LobbyOnlyAuthorizer(),
+            configure: options => options.AllowAnonymous = true,
+            add: services => services.Configure<PresenceApiOptions>(api => api.ApiKey = Key)
         );
         await app.Tracker.TrackAsync("lobby", "alice", Owner.Connection("c1"));
         await app.Tracker.TrackAsync("cellar", "alice", Owner.Connection("c1"));
@@ -63,8 +65,10 @@ public sealed class ApiAccessTests
     [Fact]
     public async Task The_event_stream_includes_only_topics_that_the_caller_may_list()
     {
-        await using var app = await HubApp.StartInMemoryAsync(authorizer: new LobbyOnlyAuthorizer(), add: services =>
-            services.Configure<PresenceApiOptions>(api => api.ApiKey = Key)
+        await using var app = await HubApp.StartInMemoryAsync(
+            authorizer: new LobbyOnlyAuthorizer(),
+            configure: options => options.AllowAnonymous = true,
+            add: services => services.Configure<PresenceApiOptions>(api => api.ApiKey = Key)
         );
         await app.Tracker.TrackAsync("cellar", "alice", Owner.Connection("c1"));
         await app.Tracker.TrackAsync("lobby", "alice", Owner.Connection("c1"));

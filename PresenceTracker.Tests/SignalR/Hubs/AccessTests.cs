@@ -33,7 +33,7 @@ public sealed class AccessTests
     [Fact]
     public async Task By_default_a_user_must_join_as_its_id()
     {
-        var policy = new StandardPresenceAuthorizer();
+        var policy = new AllTopics();
         var user = new PresenceCaller("c1", "alice", new ClaimsPrincipal());
 
         Assert.Null((await policy.MayJoinAsync(user, "room:1", "alice", default)).Reason);
@@ -175,5 +175,11 @@ public sealed class AccessTests
         Assert.Equal([true, true, false], Take(3, TimeSpan.FromHours(1)));
 
         List<bool> Take(int times, TimeSpan now) => [.. Enumerable.Range(0, times).Select(_ => bucket.TryTake(now))];
+    }
+
+    private sealed class AllTopics : StandardPresenceAuthorizer
+    {
+        public override ValueTask<PresenceAccess> MayAccessTopicAsync(PresenceCaller caller, string topic, CancellationToken token) =>
+            new(PresenceAccess.Allowed);
     }
 }

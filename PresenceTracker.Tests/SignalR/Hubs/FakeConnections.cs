@@ -45,7 +45,7 @@ internal sealed class FakeConnections : IDisposable
             authorizer ?? new OpenAuthorizer(),
             Defaults,
             profiles,
-            new(Defaults.Value),
+            new(new PresenceHubOptions { AllowOtherKeys = true }),
             NullLogger<AccessPolicy>.Instance
         );
         var presences = new ConnectionPresences(Sessions, Feeds, policy, client);

@@ -19,8 +19,11 @@ public sealed class MisbehavingClientTests : WebServerTest
     public override async Task InitializeAsync()
     {
         _app = DisposeAfterTest(
-            await HubApp.StartAsync(map: HubApp.SignInByQuery, authorizer: new NoCellarAuthorizer(), add: services =>
-                services.Configure<PresenceApiOptions>(api => api.ApiKey = ApiKey)
+            await HubApp.StartAsync(
+                map: HubApp.SignInByQuery,
+                authorizer: new NoCellarAuthorizer(),
+                configure: HubApp.TrustAuthorizer,
+                add: services => services.Configure<PresenceApiOptions>(api => api.ApiKey = ApiKey)
             )
         );
         _ann = DisposeAfterTest(await SignalRClient.ConnectAsync(_app));

@@ -31,7 +31,11 @@ public sealed class OmittedKeyTests
     private static async Task<List<string>> ListAfterAsync(string method)
     {
         await using var app = await HubApp.StartInMemoryAsync(
-            configure: options => options.TopicsMax = 10,
+            configure: options =>
+            {
+                options.TopicsMax = 10;
+                options.AllowOtherKeys = true;
+            },
             authorizer: new OpenAuthorizer(),
             map: web =>
             {

@@ -169,6 +169,7 @@ public sealed class CallbackTraceTests : WebServerTest
         DisposeAfterTest(
             await HubApp.StartAsync(
                 authorizer: _calls,
+                configure: HubApp.TrustAuthorizer,
                 add: services =>
                 {
                     TestTokens.AddTo(services.AddSingleton<TimeProvider>(TestTokens.NewClock()));

@@ -1,6 +1,7 @@
 using System.Security.Claims;
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Authorization;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.Tests.Blazor;
 
@@ -24,7 +25,9 @@ public sealed class CallerContextTests : SessionTest
                 return await next(call);
             }
         );
-        await StartAsync(add: services => filter.AddTo(services.AddSingleton<IPresenceAuthorizer>(_authorizer)));
+        await StartAsync(add: services =>
+            filter.AddTo(services.RemoveAll<IPresenceAuthorizer>().AddSingleton<IPresenceAuthorizer>(_authorizer))
+        );
         var bob = await ConnectAsync(ClientProtocol.Hub, "bob", A);
 
         for (var n = 0; n < 60; n++)
@@ -82,7 +85,10 @@ public sealed class CallerContextTests : SessionTest
     private async Task<BlazorPage> JoinAsync()
     {
         await StartAsync(add: services =>
-            services.AddSingleton<IPresenceAuthorizer>(_authorizer).AddSingleton<AuthenticationStateProvider>(_users)
+            services
+                .RemoveAll<IPresenceAuthorizer>()
+                .AddSingleton<IPresenceAuthorizer>(_authorizer)
+                .AddSingleton<AuthenticationStateProvider>(_users)
         );
         var page = await OpenPageAsync("bob");
         await page.Presence.JoinAsync(A, "bob");

@@ -183,6 +183,7 @@ public sealed class ClientIdTests : WebServerTest
                 map: UsersHub.Map,
                 configure: options =>
                 {
+                    options.AllowOtherKeys = true;
                     if (policy is { } chosen)
                         (options.ConnectionsPerKeyMax, options.TopicsPerKeyMax, options.ConnectionsPerKeyPolicy) = (1, 1, chosen);
                 },

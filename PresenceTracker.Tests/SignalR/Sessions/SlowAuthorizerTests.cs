@@ -223,7 +223,7 @@ public sealed class SlowAuthorizerTests : SessionTest
     [Fact]
     public async Task A_slow_authentication_state_does_not_undo_a_later_sign_out()
     {
-        await StartAsync();
+        await StartAsync(options => options.AllowAnonymous = true);
         var page = await OpenPageAsync("ann");
         await page.Presence.JoinAsync(A);
         var users = page.Services.GetRequiredService<AuthenticationStateProvider>();

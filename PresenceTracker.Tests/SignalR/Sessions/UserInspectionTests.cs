@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Sessions;
 using PresenceTracker.Tests.SignalR.Access;
 
@@ -103,6 +105,7 @@ public sealed class UserInspectionTests : InspectionTest
     public async Task A_key_that_is_not_the_user_ID_finds_the_connection_and_the_bans_of_its_user()
     {
         await StartBothAsync();
+        App.Services.GetRequiredService<IOptions<PresenceHubOptions>>().Value.AllowOtherKeys = true;
         await Operator.Tracker.BanAsync("bob", TimeSpan.FromDays(7), "spam", B);
         var bob = await ConnectAsync(ClientProtocol.Hub, "bob");
         await bob.SucceedsAsync(bob.CallAsync(A, "Join", "nickname", null));

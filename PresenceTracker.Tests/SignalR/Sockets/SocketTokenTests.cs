@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Access;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Sockets;
 
@@ -100,6 +101,7 @@ public sealed class SocketTokenTests : SocketTokenTestBase
         await using var app = await StartAsync(new OnlyAliceInTheAttic(), services =>
             services
                 .AddSingleton<TimeProvider>(time)
+                .Configure<PresenceHubOptions>(HubApp.TrustAuthorizer)
                 .Configure<PresenceTracker.SignalR.Hubs.PresenceHubOptions>(options => options.CloseOnAuthenticationExpiration = false)
         );
         using var client = await SocketClient.ConnectAsync(app.Url);
@@ -145,7 +147,9 @@ public sealed class SocketTokenTests : SocketTokenTestBase
     [Fact]
     public async Task A_presence_keeps_its_user_after_an_anonymous_token()
     {
-        await using var app = await StartAsync(new UserStampingAuthorizer());
+        await using var app = await StartAsync(new UserStampingAuthorizer(), services =>
+            services.Configure<PresenceHubOptions>(HubApp.TrustAuthorizer)
+        );
         using var client = await SocketClient.ConnectAsync(app.Url);
         await JoinAsync(client, "realtime:1", "user:alice");
         await PushAsync(client, "realtime:1", "presence", Track);

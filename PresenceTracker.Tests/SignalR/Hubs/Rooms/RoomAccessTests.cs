@@ -184,13 +184,15 @@ public sealed class RoomAccessTests : GuestsTest
     {
         var log = new RecordingLoggerProvider("PresenceTracker");
         var closed = await StartAsync(add: services => services.AddSingleton<ILoggerProvider>(log).AddAuthentication().AddCookie());
-        var open = await StartAsync(add: services => services.AddPresenceAuthorizer<GuestRules>().AddAuthentication().AddCookie());
+        var open = await StartAsync(add: services =>
+            services.Configure<PresenceHubOptions>(options => options.AllowAnonymous = true).AddAuthentication().AddCookie()
+        );
 
         var rejected = await (await ConnectAsync(closed, user: null)).FailsAsync("Enter", Lobby, "Guest");
         await (await ConnectAsync(open, user: null)).CallAsync("Enter", Lobby, "Guest");
 
         Assert.Contains("Sign in to use this room.", rejected, StringComparison.Ordinal);
-        Assert.Contains(log.Entries, entry => entry.Text.Contains("override MayJoinAsync", StringComparison.Ordinal));
+        Assert.Contains(log.Entries, entry => entry.Text.Contains("AllowAnonymous = true", StringComparison.Ordinal));
         await UntilListedAsync(open, "Guest");
     }
 
@@ -243,12 +245,6 @@ public sealed class RoomAccessTests : GuestsTest
             Meta meta,
             CancellationToken token
         ) => new(key == "eve" ? Metas.Parse("""{"name":"Eve","presence_order":[1,0]}""") : meta);
-    }
-
-    private sealed class GuestRules : StandardPresenceAuthorizer
-    {
-        public override ValueTask<PresenceAccess> MayJoinAsync(PresenceCaller caller, string topic, string key, CancellationToken token) =>
-            key == caller.ConnectionId ? MayAccessTopicAsync(caller, topic, token) : base.MayJoinAsync(caller, topic, key, token);
     }
 
     private sealed class Rules : StandardPresenceAuthorizer
