@@ -144,24 +144,27 @@ public sealed class HandlerRetryTests : VirtualHostsTest, IDisposable
         var tracker = (
             await StartHostAsync(seed: null, services => services.AddSingleton(handler).AddPresenceHandler<Forwarder>())
         ).Tracker;
+        const int Users = 5_000;
         var text = new string('x', 3_500);
         List<WeakReference> versions = [];
 
-        for (var round = 0; round < 600; round++)
+        for (var round = 0; round < 12; round++)
         {
             var meta = Metas.From(new { round, text });
-            await tracker.TrackOrUpdateManyAsync([.. Enumerable.Range(0, 64).Select(n => new TrackRequest($"room:{n}", "ann", Tab, meta))]);
-            versions.AddRange(Enumerable.Range(0, 64).Select(n => new WeakReference(tracker.List($"room:{n}").Single())));
+            foreach (var users in Enumerable.Range(0, Users).Chunk(500))
+                await tracker.TrackOrUpdateManyAsync([.. users.Select(n => new TrackRequest(Room, $"{n}", Tab, meta))]);
+            await Time.AdvanceAsync(Seconds(0.5));
+            versions.AddRange(tracker.List(Room).Select(presence => new WeakReference(presence)));
         }
 
-        await Time.AdvanceAsync(Seconds(1));
+        // Besides the backlog, the current list and the one that the handler knows stay in memory.
         GC.Collect();
-        Assert.InRange(versions.Count(version => version.IsAlive) * text.Length, 0, 64 * 1024 * 1024);
+        Assert.InRange(versions.Count(version => version.IsAlive), Users, 7 * Users);
 
         handler.Fails = _ => false;
         await Time.AdvanceAsync(Seconds(12));
-        var latest = handler.Handled.Select(each => each.Change.Presence).GroupBy(presence => presence.Topic, (_, all) => all.Last());
-        Assert.Equal(64, latest.Count(presence => presence == tracker.List(presence.Topic).Single()));
+        var latest = handler.Handled.Select(each => each.Change.Presence).GroupBy(presence => presence.Key, (_, all) => all.Last());
+        Assert.Equal(tracker.List(Room).Select(presence => presence.Ref).Order(), latest.Select(presence => presence.Ref).Order());
     }
 
     [Fact]
