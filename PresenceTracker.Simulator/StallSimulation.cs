@@ -103,7 +103,7 @@ internal sealed class StallSimulation
             StallUsers.Lease(first, duration);
 
         var until = SimulatedTable.UtcNowOf(last) + BanModerator.Forever.Ticks;
-        last.Tell(Part.Bans, new BanDecision(Banned, until, "spam", last.Bans.Listed(Banned)));
+        last.Tell(Part.Bans, new BanDecision(Banned, until, "spam"));
         if (_kind != StallKind.Blocked)
         {
             _cluster.Events.Advance(ReadDelay.Max);

@@ -62,7 +62,7 @@ internal sealed class StartupSimulation
             Discover(old, found: old);
             Require(old, node => node.IsReady, "nodes that start together become ready");
             var until = SimulatedTable.UtcNowOf(old[0]) + BanModerator.Forever.Ticks;
-            old[0].Tell(Part.Bans, new BanDecision(Banned, until, "spam", old[0].Bans.Listed(Banned)));
+            old[0].Tell(Part.Bans, new BanDecision(Banned, until, "spam"));
 
             var added = Start(firstSlot: old.Count, _cluster.Options.Nodes - old.Count);
             InjectFault(old, added);

@@ -1,3 +1,4 @@
+using System.Text;
 using PresenceTracker.Actors;
 using PresenceTracker.Protocol.Bans;
 using PresenceTracker.Reading;
@@ -6,11 +7,8 @@ namespace PresenceTracker;
 
 public sealed partial class Tracker
 {
-    /// <summary>
-    /// The topic that lists the bans in force. Each key is <see cref="PresenceBan.KeyPrefix"/> followed by the banned key, and each meta
-    /// can be read as a <see cref="PresenceBan"/>. Clients cannot access this topic.
-    /// </summary>
-    public const string BansTopic = ReservedTopics.Bans;
+    /// <inheritdoc cref="ReservedTopics.Bans"/>
+    internal const string BansTopic = ReservedTopics.Bans;
 
     private static readonly TimeSpan UnstoredBanMax = TimeSpan.FromHours(1);
 
@@ -57,13 +55,10 @@ public sealed partial class Tracker
     {
         ArgumentNullException.ThrowIfNull(topic);
         ArgumentNullException.ThrowIfNull(key);
-        // A ban replicates twice: in the ban table, and as an expiring presence (lease) in BansTopic. The lease can be first, so read both.
-        var leases = List(BansTopic);
-        var listed = leases.MetaCount == 0 ? default : leases.GetByKey(PresenceBan.KeyPrefix + key);
         var (everywhere, here) = (Find(new BanKey(key, Topic: null)), Find(new BanKey(key, topic)));
         return everywhere is null || here?.Until > everywhere.Until ? here : everywhere;
 
-        PresenceBan? Find(BanKey banKey) => BanView.InForce(banKey, BanLease.Resolve(banKey, _runtime.Bans[banKey], listed), Clock);
+        PresenceBan? Find(BanKey banKey) => BanView.InForce(banKey, _runtime.Bans[banKey], Clock);
     }
 
     /// <summary>Bans a key on all nodes, ends its presences and closes the connections that own them.</summary>
@@ -140,15 +135,12 @@ public sealed partial class Tracker
     /// <summary>Returns the bans in force of the keys that match, sorted. They are those that <see cref="FindBan"/> applies.</summary>
     internal IEnumerable<(string Key, PresenceBan Ban)> FindBans(Func<string, bool> matches)
     {
-        var leases = List(BansTopic);
-        var listed = leases.Select(BanLease.Read).OfType<BanLease>().Select(lease => lease.Key);
         var bans =
-            from banKey in _runtime.Bans.Registers.Select(register => register.Key).Union(listed)
-            where matches(banKey.Key)
-            let value = BanLease.Resolve(banKey, _runtime.Bans[banKey], leases.GetByKey(PresenceBan.KeyPrefix + banKey.Key))
-            let ban = BanView.InForce(banKey, value, Clock)
+            from register in _runtime.Bans.Registers
+            where matches(register.Key.Key)
+            let ban = BanView.InForce(register.Key, register.Value, Clock)
             where ban is not null
-            select (banKey.Key, Ban: ban);
+            select (register.Key.Key, Ban: ban);
         return bans.OrderBy(found => found.Key, StringComparer.Ordinal).ThenBy(found => found.Ban.Topic, StringComparer.Ordinal);
     }
 
@@ -191,12 +183,14 @@ public sealed partial class Tracker
     private async Task WriteBanAsync(string key, PresenceBan ban, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(key);
-        Settings.CheckKey(PresenceBan.KeyPrefix + key);
-        var meta = Metas.From(ban);
-        Settings.CheckMeta(meta);
+        Settings.CheckKey(key);
+        if (Encoding.UTF8.GetByteCount(key) is > BanKey.KeyBytesMax and var bytes)
+            throw new LimitExceededException("key", $"{bytes} bytes", $"at most {BanKey.KeyBytesMax} bytes for a ban", nameof(key));
+        if (ban.Topic is { Length: > 0 })
+            Settings.CheckTopic(ban.Topic);
 
-        // Round-trip through JSON, which replaces unpaired surrogates, so that the table and the bans topic hold the same text.
-        var (until, reason, topic) = meta.As<PresenceBan>()!;
-        await new BanCall(_runtime, new BanKey(key, topic), until.UtcTicks, reason).AskAsync(cancellationToken).ConfigureAwait(false);
+        // Replaces unpaired surrogates, as the wire and the store do, so that all copies hold the same text.
+        var reason = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(ban.Reason));
+        await new BanCall(_runtime, new BanKey(key, ban.Topic), ban.Until.UtcTicks, reason).AskAsync(cancellationToken).ConfigureAwait(false);
     }
 }

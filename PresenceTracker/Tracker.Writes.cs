@@ -431,7 +431,7 @@ public sealed partial class Tracker
         }
 
         var added = requests.Count(request =>
-            request.Topic is not (BansTopic or HandlersTopic) && GetAllByKey(request.Topic, request.Key, request.Owner.Id) is []
+            request.Topic != HandlersTopic && GetAllByKey(request.Topic, request.Key, request.Owner.Id) is []
         );
         if (added > 0 && held + added > Settings.PresencesMax)
         {

@@ -19,17 +19,12 @@ public sealed class KilledNodeTests
             map: UsersHub.Map,
             add: services => UsersHub.AddTo(services, options => options.Topic = Room)
         );
-        using var probe = new MeterProbe(app.Tracker.Self.Address);
         await using var node = NodeProcess.Launch(new NodeProcessOptions(FreePorts.Take(), [app.Tracker.Self.Address], Settings));
         await node.StartNodeAsync();
         await node.AskAsync(it => it.AwaitReady());
-        var ban = new PresenceBan(DateTimeOffset.UtcNow.AddHours(1), "spam", Topic: null);
-        await node.AskAsync(it => it.Track(Tracker.BansTopic, PresenceBan.KeyPrefix + "ann", $"{Metas.From(ban)}"));
+        await node.AskAsync(it => it.Ban("ann", "spam"));
         await node.AskAsync(it => it.Track(Room, "bob", "{}"));
-        await Expect.UntilAsync(
-            () => app.Tracker.IsOnline("bob") && probe.Read("presence.subscriptions") == 1,
-            "bob to be listed and the node to subscribe to bans"
-        );
+        await Expect.UntilAsync(() => app.Tracker.IsOnline("bob"), "bob to be listed");
         await using var visitor = await UsersClient.ConnectAsync(app, user: null);
         await visitor.ReceivesAsync("list bob");
         await using var client = await SignalRClient.ConnectAsync(app);
@@ -40,10 +35,6 @@ public sealed class KilledNodeTests
         await Expect.UntilAsync(() => !app.Tracker.IsOnline("bob"), "bob to be gone");
         await client.JoinAsync(Room, "carl");
         await visitor.ReceivesAsync("offline bob", "online carl");
-        await Expect.UntilAsync(
-            () => app.Tracker.GetByKey(PresenceBan.KeyPrefix + "ann") is [var kept] && kept.Node == app.Tracker.Self,
-            "the other node to keep the ban"
-        );
         await client.AssertRejectedAsync("spam", "Join", "room:2", "ann", null);
     }
 }

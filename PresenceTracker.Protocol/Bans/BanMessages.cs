@@ -5,16 +5,13 @@ namespace PresenceTracker.Protocol.Bans;
 /// Requests and store reads are its inputs; the "effects" are outputs that its actor executes. It answers each request exactly once.
 /// </summary>
 /// <param name="until">When the ban ends, in UTC ticks; 0 for an unban.</param>
-/// <param name="listed">The key's entries in the topic that lists bans as presences. They may be newer than the ban table.</param>
-internal abstract class BanRequest(BanKey key, long until, string reason, KeyPresences listed) : IPartMessage
+internal abstract class BanRequest(BanKey key, long until, string reason) : IPartMessage
 {
     public BanKey Key { get; } = key;
 
     public long Until { get; } = until;
 
     public string Reason { get; } = reason;
-
-    public KeyPresences Listed { get; } = listed;
 
     /// <summary>
     /// Called when the change is in force on this node, and the peers that it replicates bans to have acknowledged it or timed out.

@@ -34,7 +34,7 @@ internal sealed class BanTable(BanOptions options)
     public bool Write(BanKey key, BanValue value, long now, IPartContext context) => Put(key, value, 0, options.BytesMax, now, context);
 
     /// <summary>Merges a decision made elsewhere. One that a sweep would remove can only update a register, and never adds one.</summary>
-    /// <param name="source">The process id of the peer that sent it; 0 if it is from the store or the topic that lists bans.</param>
+    /// <param name="source">The process id of the peer that sent it; 0 if it is from the store.</param>
     public void Merge(BanKey key, BanValue value, ulong source, long now, IPartContext context)
     {
         if (!IsRemovable(value, now) || Rows.Find(key) is not null)

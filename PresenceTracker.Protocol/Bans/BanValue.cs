@@ -6,6 +6,9 @@ namespace PresenceTracker.Protocol.Bans;
 /// <param name="Topic">Null for all topics.</param>
 internal readonly record struct BanKey(string Key, string? Topic) : IComparable<BanKey>
 {
+    /// <summary>The limit of wire version 4, and of stored format 1.</summary>
+    public const int KeyBytesMax = 249;
+
     public int CompareTo(BanKey other) =>
         string.CompareOrdinal(Key, other.Key) is var byKey and not 0 ? byKey : string.CompareOrdinal(Topic, other.Topic);
 }
@@ -14,10 +17,7 @@ internal readonly record struct BanKey(string Key, string? Topic) : IComparable<
 /// <param name="Stamp">Orders the decisions of one register. See <see cref="Next"/>.</param>
 /// <param name="Until">When the ban ends; 0 for an unban.</param>
 /// <param name="KeepUntil">When the longest ban that this decision has replaced would have ended. Until then that ban could return.</param>
-/// <param name="UnstampedUntil">
-/// A ban that an application tracks in the bans topic has no stamp. This is the expiry of the last such ban in the register, or 0 if there
-/// was none. It distinguishes a stale copy of that ban from a new one. See <see cref="BanLease"/>.
-/// </param>
+/// <param name="UnstampedUntil">Only nodes of 0.14 set it. It is part of the stored format, and of the order of equal stamps.</param>
 internal sealed record BanValue(long Stamp, long Until, string Reason, long KeepUntil, long UnstampedUntil)
 {
     /// <summary>The value of a register that was never written.</summary>

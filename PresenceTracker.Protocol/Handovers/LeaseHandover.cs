@@ -1,4 +1,3 @@
-using PresenceTracker.Protocol.Bans;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Replication;
 
@@ -41,9 +40,8 @@ internal sealed class LeaseHandover
 
     private bool IsIdle => _offers.IsIdle && _waits.IsEmpty && Postponed.IsEmpty && _writes.IsEmpty;
 
-    /// <summary>The lease of a ban is left out, because the remaining nodes list it again from their ban tables.</summary>
     public static bool AppliesTo(PresenceId id) =>
-        id.Owner.StartsWith(WriteOperation.LeasePrefix, StringComparison.Ordinal) && id.Topic != BanLease.Topic;
+        id.Owner.StartsWith(WriteOperation.LeasePrefix, StringComparison.Ordinal) && id.Topic != ReservedTopics.Bans;
 
     public bool HasOffered(PresenceId id) => _offers.Find(id) is not null;
 

@@ -1,6 +1,4 @@
 using System.Text;
-using PresenceTracker.Protocol.Bans;
-using PresenceTracker.Protocol.Reporting;
 
 namespace PresenceTracker.Protocol.Removals;
 
@@ -30,7 +28,7 @@ internal sealed record RemovalCall(RemovalFilter Filter, bool Disconnects, strin
 /// <param name="Topic">Null matches all topics except the tracker's own, in which a removal would lift a ban or stop a handler.</param>
 internal readonly record struct RemovalFilter(string? Topic, string? Key, string? Owner)
 {
-    public static bool IsReserved(string topic) => topic is BanLease.Topic or ReportingCore.Topic;
+    public static bool IsReserved(string topic) => topic is ReservedTopics.Bans or ReservedTopics.Handlers;
 
     public bool Matches(Presence presence) => (Owner is null || presence.IsOwnedBy(Owner)) && Matches(presence.Topic, presence.Key);
 

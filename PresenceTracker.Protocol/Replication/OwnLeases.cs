@@ -1,4 +1,3 @@
-using PresenceTracker.Protocol.Bans;
 using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.Leases;
 
@@ -181,11 +180,10 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         if (set.GetLocal(id) is { } own && !HasEffect(expire))
             return new TrackResult(TrackStatus.AlreadyTracked, own.Ref);
 
-        // A copy on another node can have missed the last renewal, and with it a shorter duration. It then ends too. The copy of a ban
-        // must not, because its end would count as an unban.
+        // A copy on another node can have missed the last renewal, and with it a shorter duration. It then ends too.
         var result = set.Untrack(id, RemovalCause.LeaseExpired);
         var hasCopy = set.Replicas.HighestTermOf(id) > 0 || Handover?.HasOffered(id) == true;
-        if (result.Status == TrackStatus.Untracked && hasCopy && id.Topic != BanLease.Topic)
+        if (result.Status == TrackStatus.Untracked && hasCopy)
             ends.RememberAndSend(new LeaseEnd(id, StampsOf(id).Renewal), now);
         return result;
     }

@@ -37,9 +37,6 @@ internal sealed class TableSync<TKey, TValue>(
     /// <summary>The other nodes that are not down.</summary>
     public IEnumerable<NodeId> LivePeers => _peers.Values.Where(peer => peer.IsLive).Select(peer => peer.Node);
 
-    /// <summary>The <see cref="LivePeers"/> that have not withdrawn their presences.</summary>
-    public IEnumerable<NodeId> StayingPeers => _peers.Values.Where(peer => peer.IsLive && !peer.HasWithdrawn).Select(peer => peer.Node);
-
     /// <summary>Whether each neighbor has sent this node its whole table.</summary>
     public bool HasNeighborsTables => Array.TrueForAll(_neighbors, peer => peer.HasSentLastPage);
 
@@ -131,6 +128,19 @@ internal sealed class TableSync<TKey, TValue>(
         }
     }
 
+    /// <summary>
+    /// Sends a row once to each live peer that is not a neighbor, so that it need not wait for up to N/2 hops. The ring repairs a loss.
+    /// </summary>
+    /// <remarks>This is the direct mail of Demers et al., "Epidemic Algorithms for Replicated Database Maintenance" (1987), §1.2.</remarks>
+    public void Announce(TKey key, TValue value, IPartContext context)
+    {
+        foreach (var peer in _peers.Values.Where(peer => peer.IsLive && !_neighbors.Contains(peer)))
+        {
+            var page = new TablePage<TKey, TValue>(peer.Node.Incarnation.ProcessId, ++_lastNumber, [new(key, value)], IsLast: false);
+            context.Execute(new SendTableMessage(peer.Node, wrap(page)));
+        }
+    }
+
     // An incomplete table sends a first page too, even an empty one, because it makes the peer resend its own: see Accept.
     private bool IsDue(Peer peer) =>
         peer.Page is null && (!peer.HasAcknowledged || (IsComplete && !peer.HasWholeTable) || peer.Acknowledged < table.Version);
@@ -192,9 +202,6 @@ internal sealed class TableSync<TKey, TValue>(
             case MembershipEffect.NodeRenamed(var old, var record) when Find(old) is { } peer:
                 peer.Node = record.Node;
                 return false;
-            case MembershipEffect.NodeWithdrew(var node) when Find(node) is { } peer:
-                peer.HasWithdrawn = true;
-                return false;
             case MembershipEffect.NodeDown(var node) when Find(node) is { } peer:
                 peer.IsLive = false;
                 return true;
@@ -225,8 +232,6 @@ internal sealed class TableSync<TKey, TValue>(
         public NodeId Node { get; set; } = node;
 
         public bool IsLive { get; set; } = true;
-
-        public bool HasWithdrawn { get; set; }
 
         /// <summary>The version of this node's table up to which the peer has every change.</summary>
         public ulong Acknowledged { get; set; }

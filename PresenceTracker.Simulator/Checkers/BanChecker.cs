@@ -1,9 +1,8 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// Checks that after the recovery deadline, every node has the moderator's latest decision for each key and topic. In an idle cluster, the
-/// bans topic must list exactly the active bans. A decision may be lost only if every node that had it has stopped. Even with wrong wall
-/// clocks, a decision must win over those that its node had seen.
+/// Checks that after the recovery deadline, every node has the moderator's latest decision for each key and topic. A decision may be lost only
+/// if every node that had it has stopped. Even with wrong wall clocks, a decision must win over those that its node had seen.
 /// </summary>
 internal sealed class BanChecker(RecoveryDeadline deadline) : Checker
 {
@@ -20,8 +19,6 @@ internal sealed class BanChecker(RecoveryDeadline deadline) : Checker
             throw Violation("nodes exchange bans although nothing changes");
 
         RequireLatestDecisions(cluster);
-        foreach (var key in cluster.BanModerator.Decisions.Select(decision => decision.Key).Distinct())
-            nodes.ForEach(node => RequireListing(node, key, node.Bans[key]));
     }
 
     public override void TimePassed(SimulatedCluster cluster)
@@ -50,16 +47,6 @@ internal sealed class BanChecker(RecoveryDeadline deadline) : Checker
                 if (later is not null)
                     throw Violation($"for {register.Key}, {node} has {held?.ToString() ?? "nothing"} instead of {later}");
             }
-        }
-    }
-
-    private void RequireListing(SimulatedNode node, BanKey key, BanValue value)
-    {
-        var leases = BanLease.Of(key, node.Bans.Listed(key)).ToList();
-        var isPermanent = value.Until > SimulatedTable.UtcNowOf(node) + (BanModerator.Forever.Ticks / 4);
-        if (leases.Exists(lease => !lease.Matches(value)) || (isPermanent && leases.Count != 1))
-        {
-            throw Violation($"{node} has {value} for {key}, but lists [{string.Join("; ", leases.Select(lease => lease.Presence.Meta))}]");
         }
     }
 }

@@ -112,7 +112,7 @@ internal static class Convergence
         var listed = node
             .Shards.SelectMany(shard => shard.View.AllTopics)
             .SelectMany(view => view)
-            .Where(presence => presence.Topic is not (BanLease.Topic or SimulatedReporter.RegistryTopic) && !IsHeld(node, presence))
+            .Where(presence => presence.Topic != SimulatedReporter.RegistryTopic && !IsHeld(node, presence))
             .Where(presence =>
                 presence.LeaveGrace != Workload.LongGrace
                 || running.Contains(presence.Node.Incarnation.ProcessId)

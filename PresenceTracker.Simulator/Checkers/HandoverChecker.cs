@@ -62,5 +62,5 @@ internal sealed class HandoverChecker : Checker
     }
 
     private static bool IsUserOf(SimulatedNode node, Presence presence) =>
-        presence.Node.Incarnation.ProcessId == node.ProcessId && presence.Topic != BanLease.Topic;
+        presence.Node.Incarnation.ProcessId == node.ProcessId;
 }

@@ -38,7 +38,7 @@ internal sealed class LastSeenChecker(RecoveryDeadline deadline) : Checker
 
     public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
     {
-        foreach (var (presence, reason) in batch.Diffs.Where(diff => diff.Topic != BanLease.Topic).SelectMany(diff => diff.Leaves))
+        foreach (var (presence, reason) in batch.Diffs.SelectMany(diff => diff.Leaves))
         {
             _leftAt[presence.Key] = node.Cluster.Events.Now;
             if (presence.Node.Incarnation.ProcessId == node.ProcessId)

@@ -11,9 +11,7 @@ internal sealed class SimulatedBans(SimulatedNode node) : SimulatedTable(node, P
             HasStore = node.Options.Store != StoreKind.None,
         },
         node.StartedAs,
-        node.Options.Shards,
-        () => UtcNowOf(node),
-        node.NextRef
+        () => UtcNowOf(node)
     );
 
     private readonly SortedDictionary<BanKey, BanValue> _published = [];
@@ -25,19 +23,8 @@ internal sealed class SimulatedBans(SimulatedNode node) : SimulatedTable(node, P
 
     public BanValue this[BanKey key] => _published.GetValueOrDefault(key, BanValue.None);
 
-    /// <summary>The leases that this node's readers see for the key.</summary>
-    public KeyPresences Listed(BanKey key) =>
-        Node.ShardOf(BanLease.Topic).View.Topic(BanLease.Topic).GetByKey(BanLease.KeyPrefix + key.Key);
-
     /// <summary>Whether this node has made or published the decision at any time.</summary>
     public bool HasHeld(BanDecision decision) => _everHeld.Contains(decision.Reason);
-
-    /// <summary>Passes on the diffs of the bans topic, as the node's subscription does.</summary>
-    public void Follow(ChangeBatch batch)
-    {
-        foreach (var diff in batch.Diffs.Where(diff => diff.Topic == BanLease.Topic))
-            Tell(Name, diff);
-    }
 
     public override void Execute(object effect)
     {

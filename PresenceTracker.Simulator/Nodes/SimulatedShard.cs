@@ -253,7 +253,6 @@ internal sealed class SimulatedShard : SimulatedPart
         Node.Cluster.Check(checker => checker.Published(Node, _shard, View, batch, isRelease));
         Node.LastSeen.Record(batch);
         View.Publish(batch);
-        Node.Bans.Follow(batch);
         Tell(Part.Publisher, batch);
     }
 

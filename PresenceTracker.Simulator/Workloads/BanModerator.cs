@@ -46,12 +46,12 @@ internal sealed class BanModerator(SimulatedCluster cluster)
         var (node, key) = (_prng.Pick(nodes), _prng.Pick(Keys));
         var time = _prng.Chance(0.2) ? TimeSpan.FromSeconds(2) : Forever * _prng.Between(0.5, 1);
         var until = _prng.Chance(0.4) ? 0 : SimulatedTable.UtcNowOf(node) + time.Ticks;
-        node.Tell(Part.Bans, new BanDecision(key, until, $"decision {++_lastNumber}", node.Bans.Listed(key)));
+        node.Tell(Part.Bans, new BanDecision(key, until, $"decision {++_lastNumber}"));
     }
 }
 
 /// <summary>A ban or an unban. Its reason is unique, and serves as its id.</summary>
-internal sealed class BanDecision(BanKey key, long until, string reason, KeyPresences listed) : BanRequest(key, until, reason, listed)
+internal sealed class BanDecision(BanKey key, long until, string reason) : BanRequest(key, until, reason)
 {
     /// <summary>The decisions that the moderator's node had made or received before this one, and those that preceded them.</summary>
     public List<BanDecision> Earlier { get; set; } = [];

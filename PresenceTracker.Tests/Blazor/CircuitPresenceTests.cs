@@ -90,9 +90,7 @@ public sealed class CircuitPresenceTests : WebServerTest
         await using var page = new BlazorPage(_application, "ann");
         await page.ConnectAsync();
         await page.Presence.JoinAsync(Room);
-        var ban = new PresenceBan(DateTimeOffset.UtcNow.AddMinutes(5), "spam", Room);
-        await _node.Tracker.TrackAsync(Tracker.BansTopic, PresenceBan.KeyPrefix + "ann", Owner.Lease(TimeSpan.FromMinutes(5), "ban"), ban);
-        await _node.Tracker.UntrackKeyAsync(Room, "ann");
+        await _node.Tracker.BanAsync("ann", TimeSpan.FromMinutes(5), "spam", Room);
 
         await page.Presence.JoinAsync(Room, "ann", new { status = "busy" });
         await page.Presence.JoinAsync("room:2");

@@ -117,7 +117,7 @@ public sealed partial class BanReadinessTests : WebServerTest, IDisposable
 
         await tracker.Ready.InTime();
 
-        Assert.Equal((Others + 1, false), (tracker.List(Tracker.BansTopic).KeyCount, tracker.IsOnline(Mallory)));
+        Assert.Equal((Others + 1, false), (tracker.ListBans().Count, tracker.IsOnline(Mallory)));
         Assert.Equal(Others + 1, (int)(await app.GetAsync("/api/bans"))["count"]!);
         Assert.Single((await app.GetAsync($"/api/connections?key={Mallory}"))["bans"]!.AsArray());
     }

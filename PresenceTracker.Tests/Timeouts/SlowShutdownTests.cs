@@ -28,7 +28,7 @@ public sealed class SlowShutdownTests : VirtualHostsTest
         await _peer.TrackAsync(Room, "bob", Owner.Connection("bob"));
         await Time.UntilAsync(() => Stopping.IsOnline("bob"));
         await Time.RunAsync(Stopping.BanAsync("bob", TimeSpan.FromHours(1)));
-        await Time.UntilAsync(() => !_peer.IsOnline("bob") && _peer.Count(Tracker.BansTopic).Keys == 1);
+        await Time.UntilAsync(() => !_peer.IsOnline("bob") && _peer.ListBans().Count == 1);
         await Time.RunAsync(Stopping.PublishAsync(Room, "saved", 1));
         await Time.RunAsync(_host.StopAsync());
         await Time.RunAsync(received);

@@ -3,13 +3,10 @@ using PresenceTracker.Protocol.Node;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>
-/// A ban or an unban that is sent to the node's ban actor, which calls <see cref="Complete"/> or <see cref="Reject"/>. Bans are also listed
-/// as presences in a reserved topic. The request carries the key's entries there, which may be newer than the actor's table.
-/// </summary>
+/// <summary>A ban or an unban for the ban actor, which calls <see cref="Complete"/> or <see cref="Reject"/>.</summary>
 /// <param name="until">When the ban ends, in UTC ticks; 0 for an unban.</param>
 internal sealed class BanCall(NodeRuntime runtime, BanKey key, long until, string reason)
-    : BanRequest(key, until, reason, runtime.ViewOf(BanLease.Topic).Topic(BanLease.Topic).GetByKey(BanLease.KeyPrefix + key.Key))
+    : BanRequest(key, until, reason)
 {
     private readonly TaskCompletionSource _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

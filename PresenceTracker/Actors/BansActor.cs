@@ -9,9 +9,7 @@ internal sealed class BansActor(NodeRuntime runtime) : TableActor(runtime, Part.
     private readonly BansPart _part = new(
         new BanOptions { BytesMax = runtime.Settings.BansBytesMax, HasStore = runtime.Store is not null },
         runtime.StartedAs,
-        runtime.Settings.ShardCount,
-        () => runtime.Clock.GetUtcNow().UtcTicks,
-        runtime.Refs.Next
+        () => runtime.Clock.GetUtcNow().UtcTicks
     );
 
     private bool _isReadingStore;

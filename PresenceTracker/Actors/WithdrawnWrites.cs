@@ -11,8 +11,8 @@ internal static class WithdrawnWrites
         runtime.Lifecycle.Withdrawn.IsCompleted
         && operation switch
         {
-            // A ban also replicates in the ban table, and a reporter's status matters to this node itself.
-            { Id.Topic: ReservedTopics.Bans or ReservedTopics.Handlers } => false,
+            // A reporter's status matters to this node itself.
+            { Id.Topic: ReservedTopics.Handlers } => false,
             WriteOperation.Track track => track.CanFailOver || !IsExempt(runtime, track.Id),
             WriteOperation.Update or WriteOperation.Renew or WriteOperation.SetInvisible => RejectsUpdate(runtime, operation.Id),
             _ => false,

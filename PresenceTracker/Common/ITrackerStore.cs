@@ -62,7 +62,7 @@ public interface ITrackerStore
 /// <param name="Stamp">When the ban or unban was made. Of two rows for one key and topic, the later one wins.</param>
 /// <param name="Until">When the ban ends; 0 for an unban.</param>
 /// <param name="KeepUntil">When the longest ban that this row has held would have ended. Until then, the row must cancel it.</param>
-/// <param name="UnstampedUntil">The end of the last ban that an application tracked in the bans topic itself; 0 for none.</param>
+/// <param name="UnstampedUntil">A time that only earlier releases set; 0 for none. Store and return it unchanged.</param>
 public sealed record StoredBan(string Key, string? Topic, long Stamp, long Until, string Reason, long KeepUntil, long UnstampedUntil);
 
 /// <summary>The last-seen time of a key in an <see cref="ITrackerStore"/>. Times are UTC ticks.</summary>

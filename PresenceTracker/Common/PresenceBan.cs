@@ -8,11 +8,8 @@ namespace PresenceTracker;
 /// <param name="Topic">The topic that the ban applies to; null for all topics.</param>
 public sealed record PresenceBan(DateTimeOffset Until, string Reason, string? Topic)
 {
-    /// <summary>
-    /// The prefix of keys in <see cref="Tracker.BansTopic"/>. Without the prefix, a ban's entry in that topic would make the banned user
-    /// appear online.
-    /// </summary>
-    public const string KeyPrefix = Protocol.Bans.BanLease.KeyPrefix;
+    /// <summary>Begins the keys under which nodes of 0.14 list bans as presences.</summary>
+    internal const string KeyPrefix = "banned:";
 
     /// <summary>Returns the expiry time and the reason as human-readable text. The time is rounded up to the next minute.</summary>
     public override string ToString()

@@ -78,7 +78,6 @@ internal static class NodeStartup
     // The loops run on the thread pool, because the first caller may be an actor that stops later.
     private static void StartLoops(ActorSystem system, NodeRuntime runtime, Tracker tracker)
     {
-        runtime.Background.StartLoop("ban-listing", new BanLeaseFeed(tracker, runtime).RunAsync);
         var enforcer = new BanEnforcer(tracker, runtime, Logging.GetLogger(system, typeof(BanEnforcer)).AsLogger());
         runtime.Background.StartLoop("ban-enforcement", enforcer.RunAsync);
         if (runtime.Store is { } store)

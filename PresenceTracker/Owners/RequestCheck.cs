@@ -18,6 +18,8 @@ internal sealed class RequestCheck(PresenceSettings settings)
     public TrackRequest ValidateAndApplyDefaults(TrackRequest request)
     {
         _ = Id(request.Topic, request.Key, request.Owner);
+        if (request.Topic == ReservedTopics.Bans)
+            throw new LimitExceededException("topic", request.Topic, "any other name. To ban a key, call BanAsync", option: "topic");
 
         // The size limit is meant for the application's metas. A low limit must not reject the presence with which a node registers to send
         // events to a webhook or handler.

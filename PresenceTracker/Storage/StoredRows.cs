@@ -2,13 +2,15 @@ using System.Text;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol.Tables;
 
+using PresenceTracker.Protocol.Bans;
+
 namespace PresenceTracker.Storage;
 
 /// <summary>Validates what a store returns. Peers would reject every page that contains a row outside the protocol's limits.</summary>
 internal static class StoredRows
 {
     public static StoredBan Validated(StoredBan row) =>
-        Fits(row.Key, WireLimits.KeyBytesMax - PresenceBan.KeyPrefix.Length)
+        Fits(row.Key, BanKey.KeyBytesMax)
         && Fits(row.Topic ?? "", WireLimits.MetaBytesMax)
         && Fits(row.Reason, WireLimits.MetaBytesMax)
         && AreTimes(row.Stamp, row.Until, row.KeepUntil, row.UnstampedUntil)

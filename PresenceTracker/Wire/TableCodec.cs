@@ -80,12 +80,10 @@ internal static class TableCodec
         return encoded;
     }
 
-    // A ban is also listed as a presence in a reserved topic, with a prefixed key, and with its topic and reason in the meta. So the limits
-    // of a presence apply.
     private static KeyValuePair<BanKey, BanValue> DecodeBan(in FieldIndex fields) =>
         new(
             new BanKey(
-                fields.Text(Schema.BanRow.KeyFieldNumber, WireLimits.KeyBytesMax - BanLease.KeyPrefix.Length, "a banned key"),
+                fields.Text(Schema.BanRow.KeyFieldNumber, BanKey.KeyBytesMax, "a banned key"),
                 fields.OptionalText(Schema.BanRow.TopicFieldNumber, WireLimits.MetaBytesMax, "a topic")
             ),
             new BanValue(

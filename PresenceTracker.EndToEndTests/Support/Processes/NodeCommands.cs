@@ -61,6 +61,9 @@ internal sealed class NodeCommands : IAsyncDisposable
     public Task<NodeReply.Written> Track(string topic, string key, string meta) =>
         WriteAsync(() => Tracker.TrackAsync(topic, key, Owner, Metas.Parse(meta)));
 
+    /// <returns>When the ban was in force.</returns>
+    public Task<long> Ban(string key, string reason) => WhenDone(Tracker.BanAsync(key, TimeSpan.FromHours(1), reason));
+
     /// <summary>Tracks as a program outside the cluster, in a process without a node.</summary>
     public Task<NodeReply.Written> TrackFromOutside(string[] contactPoints, string topic, string key, TimeSpan lease)
     {

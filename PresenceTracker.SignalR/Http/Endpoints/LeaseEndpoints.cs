@@ -57,7 +57,7 @@ internal static class LeaseEndpoints
         ApiRequest request
     )
     {
-        // Rejects reserved topics. Bans are stored as presences in one of them, so untracking there would lift a ban.
+        // Rejects reserved topics. On a node of 0.14, untracking in one of them would lift a ban.
         if (!request.HasApiKey)
             Bans.Check(request.Tracker, topic.Value, key: null);
         var leaseOwner = QueryParameters.ParseLease(lease: null, owner);

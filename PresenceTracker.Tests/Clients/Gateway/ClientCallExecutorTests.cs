@@ -27,9 +27,7 @@ public sealed class ClientCallExecutorTests
         var executor = new ClientCallExecutor(node.Tracker);
         var (ann, bob) = (CallOf("ann"), CallOf("bob"));
         await executor.ServeAsync(new ClientMessage.ClientCalls(1, [ann, bob], []));
-        var ban = new PresenceBan(DateTimeOffset.UtcNow.AddMinutes(5), "spam", "room:1");
-        await node.Tracker.TrackAsync(Tracker.BansTopic, PresenceBan.KeyPrefix + "bob", Owner.Lease(TimeSpan.FromMinutes(5), "ban"), ban);
-        await node.Tracker.UntrackKeyAsync("room:1", "bob");
+        await node.Tracker.BanAsync("bob", TimeSpan.FromMinutes(5), "spam", "room:1");
 
         var results = await executor.ServeAsync(new ClientMessage.ClientCalls(2, [bob, ann], []));
 

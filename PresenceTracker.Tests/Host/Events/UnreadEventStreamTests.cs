@@ -19,13 +19,12 @@ public sealed class UnreadEventStreamTests
             services.AddSingleton<TimeProvider>(time)
         );
         using var probe = new MeterProbe(app.Tracker.Self.Address);
-        await Expect.UntilAsync(() => OpenSubscriptions() == 1, "the node to subscribe to bans");
         using var unread = await UnreadEventStream.OpenAsync(app.Url, Room);
         await FillAsync(app, probe);
 
         // The fake clock has not advanced so far, so the stall began at time zero.
         time.Advance(DroppedAfter - TimeSpan.FromSeconds(1));
-        Assert.Equal(2, OpenSubscriptions());
+        Assert.Equal(1, OpenSubscriptions());
 
         // On a busy machine a socket buffer may just have accepted more data, which restarts the timeout.
         await Expect.UntilAsync(AdvanceAndCheckDropped, "the stream is dropped", () => $"{OpenSubscriptions()} subscriptions");
@@ -35,7 +34,7 @@ public sealed class UnreadEventStreamTests
         bool AdvanceAndCheckDropped()
         {
             time.Advance(TimeSpan.FromSeconds(0.2));
-            return OpenSubscriptions() == 1;
+            return OpenSubscriptions() == 0;
         }
     }
 

@@ -95,7 +95,7 @@ public sealed class JsonOptionsTests : WebServerTest
         await tracker.BanAsync("bob", TimeSpan.FromHours(1), "spam").InTime();
         await tracker.WaitForIdleAsync().InTime();
 
-        Assert.Equal("spam", Assert.Single(tracker.List<PresenceBan>(Tracker.BansTopic)).Meta.Reason);
+        Assert.Equal("spam", Assert.Single(tracker.ListBans()).Ban.Reason);
     }
 
     [Fact]

@@ -154,8 +154,7 @@ public sealed class MetricsTests() : SeveralNodesTest(count: 2, "akka.loglevel =
         await using var slow = await A.SubscribeAsync(Room);
         await using var slower = await A.SubscribeAsync(Room);
 
-        // The third is the node's own subscription to the bans topic.
-        await WaitForValueAsync(MetricsOfA, 3, "presence.subscriptions");
+        await WaitForValueAsync(MetricsOfA, 2, "presence.subscriptions");
 
         await A.TrackAsync(Room, "alice", _owner);
         await A.TrackAsync(Room, "bob", _owner);
@@ -170,7 +169,7 @@ public sealed class MetricsTests() : SeveralNodesTest(count: 2, "akka.loglevel =
         }
 
         await WaitForValueAsync(MetricsOfA, 2, "presence.subscriptions.lagged");
-        await WaitForValueAsync(MetricsOfA, 3, "presence.subscriptions");
+        await WaitForValueAsync(MetricsOfA, 2, "presence.subscriptions");
         await WaitForValueAsync(MetricsOfA, 4, "presence.subscriptions.queued.max");
 
         // Four queued diffs, and one that catches up with the current state.
@@ -179,10 +178,10 @@ public sealed class MetricsTests() : SeveralNodesTest(count: 2, "akka.loglevel =
             await slow.NextAsync();
         }
 
-        await WaitForValueAsync(MetricsOfA, 3, "presence.subscriptions");
+        await WaitForValueAsync(MetricsOfA, 2, "presence.subscriptions");
         await slow.DisposeAsync();
         await slower.DisposeAsync();
-        await WaitForValueAsync(MetricsOfA, 1, "presence.subscriptions");
+        await WaitForValueAsync(MetricsOfA, 0, "presence.subscriptions");
     }
 
     [Fact]

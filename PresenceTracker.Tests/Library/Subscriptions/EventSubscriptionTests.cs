@@ -14,16 +14,15 @@ public sealed class EventSubscriptionTests
             .InTime();
         using var metrics = new MeterProbe(node.Tracker.Self.Address);
         var shard = (IInternalActorRef)await node.System.ActorSelection($"{ActorPaths.Root}/shard-1").ResolveOne(Expect.WaitTimeout);
-        await Expect.UntilAsync(() => metrics.Read("presence.subscriptions") == 1, "the node to subscribe to the bans topic");
         using var cancellation = new CancellationTokenSource();
         shard.Suspend();
         var subscribing = node.Tracker.SubscribeEventsAsync(cancellationToken: cancellation.Token);
-        await Expect.UntilAsync(() => metrics.Read("presence.subscriptions") == 2, "the other shard to answer");
+        await Expect.UntilAsync(() => metrics.Read("presence.subscriptions") == 1, "the other shard to answer");
 
         await cancellation.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => subscribing.InTime());
-        await Expect.UntilAsync(() => metrics.Read("presence.subscriptions") == 1, "the subscription to end");
+        await Expect.UntilAsync(() => metrics.Read("presence.subscriptions") == 0, "the subscription to end");
         shard.Resume();
     }
 }

@@ -275,7 +275,7 @@ internal static class WireGen
     private static readonly Gen<long> Ticks = Gen.OneOf(Gen.Long[0, UtcTicks.Max], Gen.Const(0L), Gen.Const(UtcTicks.Max));
 
     private static readonly Gen<KeyValuePair<BanKey, BanValue>> BanRow =
-        from key in Text(WireLimits.KeyBytesMax - BanLease.KeyPrefix.Length)
+        from key in Text(BanKey.KeyBytesMax)
         from topic in Text(WireLimits.TopicBytesMax)
         from isEverywhere in Gen.Bool
         from reason in Text(WireLimits.RemovalTextBytesMax)

@@ -6,7 +6,7 @@ using PresenceTracker.Tests.Protocol.Tables;
 
 namespace PresenceTracker.Tests.Protocol.Bans;
 
-/// <summary>The moderator's latest decision wins after a network partition. An application tracks unstamped ban leases itself.</summary>
+/// <summary>The moderator's latest decision wins after a network partition.</summary>
 public sealed class BanPartitionTests
 {
     private static readonly BanKey Bob = new("bob", Topic: null);
@@ -26,7 +26,7 @@ public sealed class BanPartitionTests
         SetBan(_cluster.Nodes[1], hours: 0, "pardon");
         Heal(afterSeconds: seconds);
 
-        Assert.All(_cluster.Nodes, node => Assert.Equal((0, 0), (node.Bans[Bob].Until, node.Bans.Listed(Bob).Count)));
+        Assert.All(_cluster.Nodes, node => Assert.Equal(0, node.Bans[Bob].Until));
     }
 
     [Theory]
@@ -41,8 +41,6 @@ public sealed class BanPartitionTests
         Heal(afterSeconds: 20);
 
         Assert.All(_cluster.Nodes, node => Assert.Equal(until, node.Bans[Bob].Until));
-        var leases = _cluster.Nodes.ConvertAll(node => Assert.Single(node.Bans.Listed(Bob)));
-        Assert.All(leases, lease => Assert.Equal(until, lease.Meta.As<PresenceBan>()!.Until.UtcTicks));
     }
 
     [Fact]
@@ -70,22 +68,18 @@ public sealed class BanPartitionTests
         Assert.All(_cluster.Nodes, node => Assert.Equal(0, node.Bans[Bob].Until));
     }
 
-    [Theory]
-    [InlineData(-3_600, false)]
-    [InlineData(0, true)]
-    public void Unstamped_ban_lease_applies_only_if_it_began_after_the_unban(int beganAfterSeconds, bool isBanned)
+    [Fact]
+    public void A_ban_reaches_all_of_50_nodes_sooner_than_the_ring_could_carry_it()
     {
-        var node = _cluster.Nodes[0];
-        SetBan(_cluster.Nodes[1], hours: 0, "pardon");
-        var now = new DateTimeOffset(SimulatedTable.UtcNowOf(node), TimeSpan.Zero);
-        var (meta, since) = (Metas.From(new PresenceBan(now.AddHours(1), "spam", null)), now.ToUnixTimeSeconds() + beganAfterSeconds);
-        var track = new WriteOperation.Track(BanLease.IdOf(Bob), node.NextRef(), meta, default, false, TimeSpan.FromHours(1), since);
+        _cluster = new TableCluster(nodes: 50);
+        _cluster.Pass(seconds: 3);
+        var moderator = _cluster.Nodes[0];
+        var until = SimulatedTable.UtcNowOf(moderator) + TimeSpan.TicksPerHour;
 
-        node.Tell(Part.Shard0, new ShardRequest([track]));
-        _cluster.Pass(seconds: 2);
+        moderator.Tell(Part.Bans, new BanDecision(Bob, until, "decided"));
+        _cluster.Pass(10 * _cluster.HopSeconds);
 
-        Assert.All(_cluster.Nodes, other => Assert.Equal(isBanned, other.Bans[Bob].Until > 0));
-        Assert.Equal(isBanned ? 1 : 0, node.Bans.Listed(Bob).Count);
+        Assert.All(_cluster.Nodes, node => Assert.Equal("decided", node.Bans[Bob].Reason));
     }
 
     [Fact]
@@ -108,7 +102,7 @@ public sealed class BanPartitionTests
     private long SetBan(SimulatedNode node, double hours, string reason)
     {
         var until = hours == 0 ? 0 : SimulatedTable.UtcNowOf(node) + TimeSpan.FromHours(hours).Ticks;
-        node.Tell(Part.Bans, new BanDecision(Bob, until, reason, node.Bans.Listed(Bob)));
+        node.Tell(Part.Bans, new BanDecision(Bob, until, reason));
         _cluster.Pass(seconds: 0.1);
         return until;
     }

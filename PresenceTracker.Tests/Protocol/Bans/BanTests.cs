@@ -3,13 +3,10 @@ using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.Protocol.Bans;
 
-/// <summary>Bans on real nodes, including programs that use the bans topic directly.</summary>
+/// <summary>Bans on real nodes.</summary>
 public sealed class BanTests() : SeveralNodesTest(count: 2, "akka.loglevel = OFF, presence.limits.bans-size = 16 KiB")
 {
-    private const string BobsBanKey = PresenceBan.KeyPrefix + "bob";
-
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
-    private static readonly Owner Lease = Owner.Lease(Hour, "ban");
 
     [Fact]
     public async Task ListBans_returns_the_bans_in_force_of_all_nodes_in_order()
@@ -34,7 +31,7 @@ public sealed class BanTests() : SeveralNodesTest(count: 2, "akka.loglevel = OFF
         B.BanChanged += (key, ban) => changes.Writer.TryWrite((key, ban.Reason, B.FindBan(Room, key)?.Topic));
 
         await A.BanAsync("bob", Hour, "spam", Room);
-        Assert.Equal(A.FindBan(Room, "bob"), Assert.Single(A.List<PresenceBan>(Tracker.BansTopic)).Meta);
+        Assert.Equal(A.FindBan(Room, "bob"), Assert.Single(A.ListBans()).Ban);
         Assert.Equal(("bob", "spam", Room), await changes.Reader.ReadAsync().AsTask().InTime());
         await B.BanAsync("bob", 2 * Hour, "more spam", Room);
         Assert.Equal(("bob", "more spam", Room), await changes.Reader.ReadAsync().AsTask().InTime());
@@ -46,35 +43,17 @@ public sealed class BanTests() : SeveralNodesTest(count: 2, "akka.loglevel = OFF
     }
 
     [Fact]
-    public async Task Unstamped_ban_lease_bans_and_can_be_replaced_and_lifted_through_any_node()
+    public async Task A_ban_is_no_presence_and_a_presence_cannot_pose_as_one()
     {
-        await A.BanAsync("bob", Hour, "first");
-        await A.UnbanAsync("bob");
-        await UntilUnbannedAsync();
+        await A.BanAsync("ann", Hour, "spam");
+        var ban = new PresenceBan(DateTimeOffset.UtcNow + Hour, "spam", null);
 
-        await B.TrackOrUpdateAsync(Tracker.BansTopic, BobsBanKey, Lease, new PresenceBan(DateTimeOffset.UtcNow + Hour, "second", null));
-        await UntilBannedAsync("second");
-        await B.TrackOrUpdateAsync(
-            Tracker.BansTopic,
-            BobsBanKey,
-            Lease,
-            new PresenceBan(DateTimeOffset.UtcNow + (Hour / 2), "third", null)
+        var error = await Assert.ThrowsAsync<LimitExceededException>(() =>
+            B.TrackAsync("presence:bans", "banned:bob", Owner.Lease(Hour), ban)
         );
-        await UntilBannedAsync("third");
 
-        await A.UnbanAsync("bob");
-        await UntilUnbannedAsync();
-    }
-
-    [Fact]
-    public async Task Ending_the_lease_of_a_ban_lifts_the_ban()
-    {
-        await A.BanAsync("bob", Hour, "spam");
-        await UntilBannedAsync("spam");
-
-        await B.UntrackAsync(Tracker.BansTopic, BobsBanKey, Lease);
-
-        await UntilUnbannedAsync();
+        Assert.Contains("BanAsync", error.Message, StringComparison.Ordinal);
+        Assert.Empty(A.Topics());
     }
 
     [Fact]
@@ -96,14 +75,8 @@ public sealed class BanTests() : SeveralNodesTest(count: 2, "akka.loglevel = OFF
         await UntilAsync(node => node.FindBan(Room, "bob") is not null && node.FindBan(Room, "user 1") is null, "bob to replace user 1");
     }
 
-    private Task UntilBannedAsync(string reason) =>
-        UntilAsync(
-            node => node.FindBan(Room, "bob")?.Reason == reason && node.Count(Tracker.BansTopic).Metas == 1,
-            $"bob to be banned for {reason}"
-        );
-
     private Task UntilUnbannedAsync() =>
-        UntilAsync(node => node.FindBan(Room, "bob") is null && node.Count(Tracker.BansTopic).Metas == 0, "bob to be unbanned");
+        UntilAsync(node => node.FindBan(Room, "bob") is null && node.ListBans().Count == 0, "bob to be unbanned");
 
     private Task UntilAsync(Func<Tracker, bool> condition, string what) => Expect.UntilAsync(() => condition(A) && condition(B), what);
 }

@@ -20,6 +20,9 @@ internal sealed class TableCluster
 
     public List<SimulatedNode> Nodes { get; }
 
+    /// <summary>The mean delay of a message.</summary>
+    public double HopSeconds => (_cluster.Options.DelayMin + _cluster.Options.DelayMean).TotalSeconds;
+
     public void Pass(double seconds) => _cluster.Events.Advance(TimeSpan.FromSeconds(seconds));
 
     /// <param name="except">A node that the isolated node can still reach.</param>

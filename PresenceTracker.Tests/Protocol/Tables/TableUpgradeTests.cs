@@ -58,16 +58,9 @@ public sealed class TableUpgradeTests
             () => $"{Describe(one.Tracker)}\n{Describe(other.Tracker)}"
         );
 
-        static string Describe(dynamic tracker) =>
-            $"{tracker.Self}: {tracker.FindBan(Room, "bob")}; leases: "
-            + string.Join(
-                ", ",
-                ((IEnumerable<dynamic>)tracker.GetByKey(PresenceBan.KeyPrefix + "bob")).Select(lease => $"{lease.Node} {lease.Meta}")
-            );
+        static string Describe(dynamic tracker) => $"{tracker.Self}: {tracker.FindBan(Room, "bob")}";
 
-        bool Shows(dynamic tracker) =>
-            tracker.FindBan(Room, "bob")?.Reason == reason
-            && ((IEnumerable<object>)tracker.GetByKey(PresenceBan.KeyPrefix + "bob")).Count() == (reason is null ? 0 : 1);
+        bool Shows(dynamic tracker) => tracker.FindBan(Room, "bob")?.Reason == reason;
     }
 
     private static async Task<dynamic> StartAsync(Assembly release, string? seed)

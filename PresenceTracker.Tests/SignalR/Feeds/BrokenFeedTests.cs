@@ -73,11 +73,10 @@ public sealed class BrokenFeedTests : IAsyncLifetime
     private static FakePresenceClient ClientThatFailsAt(string? topic) =>
         new(message => message.Topic == topic ? throw new InvalidOperationException("it cannot be sent") : ValueTask.CompletedTask);
 
-    /// <param name="expected">Excludes the node's own subscription to bans.</param>
     private Task WaitForSubscriptionCountAsync(int expected) =>
         Expect.UntilAsync(
-            () => _probe.Read("presence.subscriptions") == expected + 1,
+            () => _probe.Read("presence.subscriptions") == expected,
             $"{expected} subscriptions",
-            () => $"there are {_probe.Read("presence.subscriptions") - 1}"
+            () => $"there are {_probe.Read("presence.subscriptions")}"
         );
 }

@@ -97,17 +97,8 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
 
         await App.Tracker.LeaveAsync().InTime();
 
-        await Expect.UntilAsync(
-            () => Other.Tracker.GetByKey(PresenceBan.KeyPrefix + "dan").Any(ban => ban.Node == Other.Tracker.Self),
-            "the ban to be taken over"
-        );
         await Other.Tracker.TrackAsync(Room, "eve", Owner.Connection("c1"));
-        await Other.Tracker.TrackAsync(
-            Tracker.BansTopic,
-            PresenceBan.KeyPrefix + "eve",
-            Owner.Lease(TimeSpan.FromMinutes(5), "ban"),
-            new PresenceBan(DateTimeOffset.UtcNow.AddMinutes(5), "spam", Topic: null)
-        );
+        Other.Node.System.LoadBan("eve", "spam");
         await Expect.UntilAsync(() => !Other.Tracker.IsOnline("eve"), "a later ban to be enforced");
         await dan.AssertRejectedAsync("banned until", "IsOnline", (object)new[] { "ann" });
     }
@@ -230,7 +221,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         await Moderator.BanAsync("ann", TimeSpan.FromHours(48), "spam");
 
         await ann.CloseErrorAsync();
-        await Expect.UntilAsync(() => Other.Tracker.GetByKey("banned:ann").Count == 1, "the ban to be known");
+        await Expect.UntilAsync(() => Other.Tracker.FindBan(Room, "ann") is not null, "the ban to be known");
         Assert.Matches(@"banned until \d{4}-\d\d-\d\d \d\d:\d\d UTC: spam", await RefusalAsync(Other, Room, "ann"));
         await Expect.UntilAsync(() => !App.Tracker.IsOnline("ann"), "her leave to be known");
 
@@ -252,19 +243,8 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         await Other.Tracker.TrackAsync(Room, "ann", Owner.Connection("c1"));
         await Other.Tracker.TrackAsync(Room, "ben", Owner.Connection("c2"));
 
-        // Write the bans directly, as another program could, to bypass validation.
-        await Other.Tracker.TrackAsync(
-            Tracker.BansTopic,
-            PresenceBan.KeyPrefix + "ann",
-            Owner.Lease(TimeSpan.FromMinutes(5), "ban"),
-            new PresenceBan(DateTimeOffset.UtcNow.AddMinutes(5), new string('x', 257), Topic: null)
-        );
-        await Other.Tracker.TrackAsync(
-            Tracker.BansTopic,
-            PresenceBan.KeyPrefix + "ben",
-            Owner.Lease(TimeSpan.FromMinutes(5), "ban"),
-            new PresenceBan(DateTimeOffset.UtcNow.AddMinutes(5), Reason: null!, Topic: null)
-        );
+        Other.Node.System.LoadBan("ann", new string('x', 257));
+        Other.Node.System.LoadBan("ben", reason: "");
 
         await Expect.UntilAsync(() => !Other.Tracker.IsOnline("ben"), "ben to be gone");
         await Moderator.BanAsync("cid", TimeSpan.FromMinutes(5));
@@ -295,12 +275,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     {
         await Other.Tracker.TrackAsync(Room, "ann", Owner.Connection("c1"));
 
-        await App.Tracker.TrackAsync(
-            Tracker.BansTopic,
-            PresenceBan.KeyPrefix + "ann",
-            Owner.Lease(TimeSpan.FromMinutes(5), "ban"),
-            new PresenceBan(DateTimeOffset.UtcNow.AddMinutes(5), "spam", Topic: null)
-        );
+        App.Node.System.LoadBan("ann", "spam");
 
         await Expect.UntilAsync(() => !Other.Tracker.IsOnline("ann"), "ann to be gone");
     }
@@ -319,16 +294,11 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     [Fact]
     public async Task A_ban_outlives_its_node()
     {
-        using var probe = new MeterProbe(Other.Tracker.Self.Address);
         await Moderator.BanAsync("ann", TimeSpan.FromHours(48), "spam");
-        await Expect.UntilAsync(() => probe.Read("presence.subscriptions") == 1, "the other node to subscribe to bans");
 
         await App.StopAsync();
 
-        await Expect.UntilAsync(
-            () => Other.Tracker.GetByKey("banned:ann") is [var ban] && ban.Node == Other.Tracker.Self,
-            "the other node to take over the ban"
-        );
+        await Expect.UntilAsync(() => Other.Tracker.Nodes.Count == 1, "the moderator's node to leave");
         Assert.Contains("spam", await RefusalAsync(Other, Room, "ann"), StringComparison.Ordinal);
     }
 
@@ -346,8 +316,8 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         await web.StopAsync();
 
         await Expect.UntilAsync(
-            () => game.Tracker.GetByKey("banned:ann") is [var ban] && ban.Node == game.Tracker.Self,
-            "the game server to take over the ban"
+            () => game.Tracker.Nodes.Count == 1,
+            "the web server to leave"
         );
         await using var next = await HubApp.StartInMemoryAsync($"presence.seeds = [\"{game.Tracker.Self.Address}\"]");
         Assert.Contains("spam", await RefusalAsync(next, Room, "ann"), StringComparison.Ordinal);
@@ -373,7 +343,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     public async Task A_topic_ban_does_not_affect_other_topics_or_users()
     {
         await Moderator.BanAsync("ann", TimeSpan.FromMinutes(5), topic: Room);
-        await Expect.UntilAsync(() => Other.Tracker.GetByKey("banned:ann").Count == 1, "the ban to be known");
+        await Expect.UntilAsync(() => Other.Tracker.FindBan(Room, "ann") is not null, "the ban to be known");
 
         Assert.Contains("banned until", await RefusalAsync(Other, Room, "ann"), StringComparison.Ordinal);
         await using var ann = await SignalRClient.ConnectAsync(Other);

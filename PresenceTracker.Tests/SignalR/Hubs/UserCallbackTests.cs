@@ -157,7 +157,7 @@ public sealed class UserCallbackTests : WebServerTest
         await DisposeAfterTest(await SocketClient.ConnectAsync(_app.Url)).JoinAsync(Topic);
         await DisposeAfterTest(await _app.WatchAsync(Topic)).NextAsync("presence_state");
 
-        await Expect.UntilAsync(() => metrics.Read("presence.subscriptions") == 2, "one subscription for the topic and one for bans");
+        await Expect.UntilAsync(() => metrics.Read("presence.subscriptions") == 1, "one subscription for the topic");
     }
 
     private static IEnumerable<string> LongIds(int count) => Enumerable.Range(0, count).Select(n => $"{n}".PadLeft(250, '0'));
