@@ -45,6 +45,18 @@ internal static class SqliteSchema
         transaction.Commit();
     }
 
+    /// <returns>False if the database is empty.</returns>
+    public static bool Validate(SqliteConnection connection, string clusterName)
+    {
+        if (!HasValidSchema(connection, clusterName))
+            return false;
+
+        var needsFullCheck = new FileInfo(connection.DataSource).Length <= FullCheckBytesMax;
+        if (needsFullCheck && connection.Query("PRAGMA quick_check(1)", row => row.GetString(0)) is not ["ok"])
+            throw Damaged(connection.DataSource);
+        return true;
+    }
+
     public static InvalidStoreException Damaged(string path, Exception? cause = null) =>
         new($"The store {path} is damaged or is not a SQLite database. Restore it from a backup, or use another file.", cause);
 
@@ -66,9 +78,7 @@ internal static class SqliteSchema
         };
         using var connection = new SqliteConnection(settings.ConnectionString);
         connection.Open();
-        var needsFullCheck = HasValidSchema(connection, clusterName) && file.Length <= FullCheckBytesMax;
-        if (needsFullCheck && connection.Query("PRAGMA quick_check(1)", row => row.GetString(0)) is not ["ok"])
-            throw Damaged(file.FullName);
+        Validate(connection, clusterName);
     }
 
     /// <returns>False if the database is empty.</returns>

@@ -44,7 +44,18 @@ public sealed class SqliteTrackerStore : ITrackerStore
             {
                 // The file may have been replaced since these connections were opened.
                 CloseConnections();
-                SqliteSchema.Open(_connectionString, clusterName);
+                try
+                {
+                    SqliteSchema.Open(_connectionString, clusterName);
+                }
+                catch (SqliteException error) when (IsDiskFull(error))
+                {
+                    // An intact file can still be read. Each write reports the full disk.
+                    using var connection = OpenWithoutLogIndex();
+                    if (!SqliteSchema.Validate(connection, clusterName))
+                        throw;
+                }
+
                 return true;
             },
             cancellationToken
@@ -160,9 +171,17 @@ public sealed class SqliteTrackerStore : ITrackerStore
         RunAsync<IReadOnlyList<T>>(
             () =>
             {
-                using var connection = new SqliteConnection(_connectionString);
-                connection.Open();
-                return connection.Query(sql, read, value);
+                try
+                {
+                    using var connection = new SqliteConnection(_connectionString);
+                    connection.Open();
+                    return connection.Query(sql, read, value);
+                }
+                catch (SqliteException error) when (IsDiskFull(error))
+                {
+                    using var connection = OpenWithoutLogIndex();
+                    return connection.Query(sql, read, value);
+                }
             },
             cancellationToken
         );
@@ -239,6 +258,24 @@ public sealed class SqliteTrackerStore : ITrackerStore
         catch (Exception unknown) when (unknown is IOException or ArgumentException or UnauthorizedAccessException)
         {
             return false;
+        }
+    }
+
+    // With an exclusive lock, SQLite keeps that index in memory, so reading needs no room on the disk.
+    private SqliteConnection OpenWithoutLogIndex()
+    {
+        CloseConnections();
+        var connection = new SqliteConnection(new SqliteConnectionStringBuilder(_connectionString) { Pooling = false }.ConnectionString);
+        try
+        {
+            connection.Open();
+            connection.Execute("PRAGMA locking_mode = EXCLUSIVE");
+            return connection;
+        }
+        catch
+        {
+            connection.Dispose();
+            throw;
         }
     }
 

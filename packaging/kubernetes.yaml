@@ -30,6 +30,9 @@ spec:
   # The pods start together. An update still replaces one at a time, and continues only when the new pod has synchronized.
   podManagementPolicy: Parallel
   # Each pod's SQLite store keeps the bans and last-seen times, even if all pods are deleted.
+  # A pod that returned months after a scale-down would bring back outdated ones, so a scale-down deletes its volume.
+  # To stop all pods and keep their stores, delete the StatefulSet. Do not scale it to 0.
+  persistentVolumeClaimRetentionPolicy: { whenScaled: Delete, whenDeleted: Retain }
   volumeClaimTemplates:
     - metadata: { name: state }
       spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }

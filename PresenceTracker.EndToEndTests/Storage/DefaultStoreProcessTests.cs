@@ -23,6 +23,18 @@ public sealed class DefaultStoreProcessTests : IDisposable
     }
 
     [Fact]
+    public async Task A_server_that_restarts_on_another_port_names_the_file_with_its_bans()
+    {
+        await using (var before = await HostProcess.StartAsync(OptionsFor("STATE_DIRECTORY", _folder.FullName)))
+            (await before.Http.PutAsync(BanForADay, null)).EnsureSuccessStatusCode();
+        var earlier = Assert.Single(Directory.GetFiles(_folder.FullName, "*.db"));
+
+        await using var after = await HostProcess.StartAsync(OptionsFor("STATE_DIRECTORY", _folder.FullName));
+
+        await after.LogsAsync($"its bans and last-seen times are in {earlier}");
+    }
+
+    [Fact]
     public async Task Without_a_writable_folder_the_start_fails_with_both_choices_and_none_works()
     {
         var options = OptionsFor("HOME", _folder.Write("not-a-folder", ""));

@@ -33,4 +33,32 @@ public sealed class FullDiskTests
             await ConsoleProcess.ExecuteAsync("umount", "--lazy", folder.FullName);
         }
     }
+
+    [NamespaceFact]
+    public async Task A_server_that_restarts_on_a_full_disk_serves_with_its_bans()
+    {
+        using var folder = new TestFolder();
+        var options = new HostProcessOptions("--store", Path.Combine(folder.FullName, "presence.db"));
+        await ConsoleProcess.ExecuteAsync("mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", folder.FullName);
+        try
+        {
+            await using (var before = await HostProcess.StartAsync(options))
+            {
+                (await before.Http.PutAsync("api/bans?key=troll&seconds=600", null)).EnsureSuccessStatusCode();
+                before.Terminate();
+                await before.AssertCleanExitAsync();
+            }
+
+            await ConsoleProcess.ExecuteAsync("sh", "-c", $"! cat /dev/zero >'{Path.Combine(folder.FullName, "filler")}'");
+            await using var after = await HostProcess.StartAsync(options);
+
+            Assert.Contains("troll", await after.Http.GetStringAsync("api/bans"), StringComparison.Ordinal);
+            await after.PutAsync("room", "ann");
+            await after.LogsAsync("is full");
+        }
+        finally
+        {
+            await ConsoleProcess.ExecuteAsync("umount", "--lazy", folder.FullName);
+        }
+    }
 }

@@ -41,6 +41,10 @@ internal sealed partial class StartNotice(
             await tracker.Ready.WaitAsync(stoppingToken);
             var urls = string.Join(", ", server.Features.GetRequiredFeature<IServerAddressesFeature>().Addresses);
             LogStarted(HostProgram.Name, HostProgram.Version, urls, tracker.Self.Address, tracker.Settings.ClusterName, DescribePeers());
+
+            // A node with peers has received their bans.
+            if (settings.OtherDefaultStores is [_, ..] others && tracker.Nodes.Count == 1)
+                LogOtherStores(string.Join(", ", others), HostOption.Store.Argument);
         }
         catch (TrackerStoppedException)
         {
@@ -64,6 +68,14 @@ internal sealed partial class StartNotice(
 
     [LoggerMessage(4330, LogLevel.Information, "Bans and last-seen times are stored in {File} (option: {Option})")]
     private partial void LogDefaultStore(string file, string option);
+
+    [LoggerMessage(
+        4331,
+        LogLevel.Warning,
+        "This server has started with an empty store. If it ran on another port before, its bans and last-seen times are in {Files}. "
+            + "To use them, pass that file with {Option}"
+    )]
+    private partial void LogOtherStores(string files, string option);
 
     [LoggerMessage(4309, LogLevel.Information, "{Program} {Version} serves {Urls}; it is node {Node} of cluster {Cluster}, {Peers}")]
     private partial void LogStarted(string program, string version, string urls, string node, string cluster, string peers);

@@ -32,6 +32,13 @@ internal static partial class DefaultStore
         return Path.Combine(folder, FileNameOf(settings));
     }
 
+    /// <summary>If the file has yet to be created, returns the files of the same cluster that other addresses have left.</summary>
+    public static string[] FindOthers(string path)
+    {
+        var cluster = Path.GetFileName(path).Split('.')[0];
+        return File.Exists(path) ? [] : [.. Directory.GetFiles(Path.GetDirectoryName(path)!, $"{cluster}.*.db").Order()];
+    }
+
     /// <summary>The name is the same after a restart, and differs between the servers that run on one machine.</summary>
     public static string FileNameOf(HostSettings settings)
     {

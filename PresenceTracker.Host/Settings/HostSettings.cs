@@ -24,6 +24,9 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
     /// <summary>The file that <see cref="DefaultStore"/> has chosen; null if <c>--store</c> is set.</summary>
     public string? DefaultStorePath { get; private set; }
 
+    /// <inheritdoc cref="DefaultStore.FindOthers"/>
+    public string[] OtherDefaultStores { get; private set; } = [];
+
     /// <summary>The node's address, HOCON file, transport and store. The file is read only once, because it can be a pipe.</summary>
     public required PresenceTrackerOptions Node { get; init; }
 
@@ -150,6 +153,7 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
             return;
 
         DefaultStorePath = DefaultStore.Prepare(this);
+        OtherDefaultStores = DefaultStore.FindOthers(DefaultStorePath);
         Node.Store = new SqliteTrackerStore(new SqliteConnectionStringBuilder { DataSource = DefaultStorePath }.ConnectionString);
     }
 

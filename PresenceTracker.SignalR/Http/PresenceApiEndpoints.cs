@@ -58,6 +58,7 @@ public static class PresenceApiEndpoints
     {
         var api = parent.MapGroup("").AddEndpointFilter(ApiFilters.RequireReady);
         api.MapGet("presences", listPresences)
+            .WithMetadata(new FilteredRead())
             .WithName(namePrefix + "FindPresences")
             .WithSummary("Finds presences by any combination of key, owner and topic. Each result includes its owner and node.");
         api.MapDelete("presences", OperatorEndpoints.EndAsync)
@@ -65,6 +66,7 @@ public static class PresenceApiEndpoints
             .WithName(namePrefix + "EndPresences")
             .WithSummary("Ends the presences of a key or an owner, optionally in one topic, and optionally closes their connections.");
         api.MapGet("bans", BanEndpoints.List)
+            .WithMetadata(new FilteredRead())
             .WithName(namePrefix + "ListBans")
             .WithSummary("Lists up to 1,000 active bans, optionally only those of one key.");
         api.MapPut("bans", BanEndpoints.BanAsync)
@@ -83,6 +85,7 @@ public static class PresenceApiEndpoints
     {
         api.MapGet("topics/{topic}/presences", TopicEndpoints.ListAsync)
             .AddEndpointFilter(ApiFilters.RequireReady)
+            .WithMetadata(new FilteredRead())
             .WithName("ListPresences")
             .WithSummary("Lists the presences of a topic, of some of its keys or of one page, in the format of Phoenix's presence_state.")
             .Produces<Dictionary<string, PresenceEntry>>();
@@ -104,6 +107,7 @@ public static class PresenceApiEndpoints
             .WithSummary("Lists the topics in which a key is present, and when it was last seen.")
             .ProducesProblem(StatusCodes.Status401Unauthorized);
         api.MapGet("events", EventEndpoint.GetAsync)
+            .WithMetadata(new FilteredRead())
             .WithName("WatchTopics")
             .WithMetadata(new ConnectionEndpointAttribute())
             .WithSummary(
@@ -132,6 +136,7 @@ public static class PresenceApiEndpoints
     {
         api.MapGet("topics", TopicListEndpoint.GetAsync)
             .AddEndpointFilter(ApiFilters.RequireReady)
+            .WithMetadata(new FilteredRead())
             .WithName("ListTopics")
             .WithSummary("Lists the topics that have presences, with their counts, in ordinal order.");
         api.MapPut("topics/{topic}/presences/{key}", LeaseEndpoints.TrackAsync)

@@ -10,8 +10,8 @@ using PresenceTracker.SignalR.Http.Routing;
 namespace PresenceTracker.SignalR.Http.Input;
 
 /// <summary>
-/// Compares a request's query with the parameters of its route's handler. A write with an unknown or contradictory parameter is rejected,
-/// and a read is logged. Each route has its own instance. Thread-safe.
+/// Compares a request's query with the parameters of its route's handler. An unknown or contradictory parameter is rejected in a write
+/// and in a <see cref="FilteredRead"/>. Other reads log it. Each route has its own instance. Thread-safe.
 /// </summary>
 internal sealed partial class UnknownInputFilter
 {
@@ -67,7 +67,8 @@ internal sealed partial class UnknownInputFilter
     private ValueTask<object?> InvokeAsync(EndpointFilterInvocationContext call, EndpointFilterDelegate next)
     {
         var http = call.HttpContext;
-        if (HttpMethods.IsGet(http.Request.Method))
+        var isFiltered = http.GetEndpoint()?.Metadata.GetMetadata<FilteredRead>() is not null;
+        if (HttpMethods.IsGet(http.Request.Method) && !isFiltered)
         {
             if (http.Request.Query.Keys.Any(name => IsUnknown(name, http)))
                 Warn(http);
@@ -86,7 +87,9 @@ internal sealed partial class UnknownInputFilter
                 return $"Unknown query parameter '{Excerpt.Of(name)}'. The parameters of this route are: {_parameterNames}.";
 
             // PathNamesMiddleware has removed equal repetitions.
-            if (_parameters.TryGetValue(name, out var own) && (values.Count > 1 || DiffersFromPath(call, own)))
+            if (!_parameters.TryGetValue(name, out var own) || own.ParameterType == typeof(string[]))
+                continue;
+            if (values.Count > 1 || DiffersFromPath(call, own))
                 return $"The parameter '{own.Name}' has more than one value. Send one request for each value.";
         }
 
@@ -124,3 +127,6 @@ internal sealed partial class UnknownInputFilter
 
 /// <summary>Endpoint metadata: query parameters that a route accepts, although they cannot affect its result.</summary>
 internal sealed record ToleratedParameters(params string[] Names);
+
+/// <summary>Endpoint metadata: a read whose parameters narrow its result, so that ignoring a misspelled one would return more.</summary>
+internal sealed record FilteredRead;

@@ -33,6 +33,10 @@ public sealed class UnknownInputTests(SharedHost host)
     [InlineData(Track + "&hidden", "hidden", "invisible")]
     [InlineData(Track + "&ttl=60", "ttl", "lease")]
     [InlineData(Bulk + "&invisble=true", "invisble", "lease, owner, invisible")]
+    [InlineData("GET /api/bans?user=KEY", "user", "key")]
+    [InlineData("GET /api/presences?topic=TOPIC&user=KEY", "user", "key")]
+    [InlineData("GET /api/topics?prefx=TOPIC", "prefx", "prefix")]
+    [InlineData("GET /api/topics/TOPIC/presences?user=KEY", "user", "keys")]
     public async Task An_unknown_parameter_is_rejected_with_those_of_the_route(string request, string sent, string expected)
     {
         var detail = await AssertRejectedAsync(request, request.StartsWith(Bulk, StringComparison.Ordinal) ? Text(Line) : null);
@@ -146,23 +150,24 @@ public sealed class UnknownInputTests(SharedHost host)
     }
 
     [Fact]
-    public async Task Every_write_rejects_an_unknown_parameter_and_every_read_warns_once_without_revealing_it()
+    public async Task Writes_and_filtered_reads_reject_an_unknown_parameter_and_other_reads_warn_once_without_revealing_it()
     {
         using var log = new RecordingLoggerProvider("PresenceTracker.SignalR.Http");
         await using var node = await HostNode.StartAsync(services => services.AddSingleton<ILoggerProvider>(log), []);
         var operations = await ApiOperation.ListAsync(node);
+        string[] filtered = ["FindPresences", "ListBans", "ListPresences", "ListTopics", "WatchTopics"];
+        var reads = operations.FindAll(operation => operation.Method == HttpMethod.Get && !filtered.Contains(operation.Id));
 
         foreach (var operation in operations)
         {
             foreach (var query in (string[])["secret1", "ttl=secret2"])
             {
                 using var response = await operation.SendAsync(node, operation.Needed, query);
-                var expected = operation.Method == HttpMethod.Get ? HttpStatusCode.OK : HttpStatusCode.BadRequest;
+                var expected = reads.Contains(operation) ? HttpStatusCode.OK : HttpStatusCode.BadRequest;
                 Assert.Equal((operation.Id, expected), (operation.Id, response.StatusCode));
             }
         }
 
-        var reads = operations.FindAll(operation => operation.Method == HttpMethod.Get);
         Assert.Equal(reads.Count, log.Entries.Count);
         Assert.All(reads.Zip(log.Entries), pair =>
         {

@@ -107,6 +107,7 @@ public sealed partial class PackagingTests
         var volume = Regex.Match(manifest, @"name: (\w+), mountPath: /var/lib/presence ").Groups[1].Value;
 
         Assert.Matches($@"volumeClaimTemplates:\s+- metadata: {{ name: {volume} }}", manifest);
+        Assert.Contains("persistentVolumeClaimRetentionPolicy: { whenScaled: Delete, whenDeleted: Retain }", manifest);
     }
 
     [Fact]
