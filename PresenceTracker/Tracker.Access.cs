@@ -1,3 +1,5 @@
+using PresenceTracker.Protocol.Node;
+using PresenceTracker.Protocol.Removals;
 using PresenceTracker.Protocol.Time;
 
 namespace PresenceTracker;
@@ -23,8 +25,8 @@ public sealed partial class Tracker
     /// revoked a permission, for example by removing the user from a team.
     /// </summary>
     /// <remarks>
-    /// The authorizer sees the claims that each connection already has, so the change must be visible in data that it looks up. Nodes that
-    /// are unreachable receive the request when they return, unless this node has stopped or removed them.
+    /// The authorizer sees the claims that each connection already has, so the change must be visible in data that it looks up. A node that
+    /// is unreachable receives the request when it returns within 20 minutes, even if this node has stopped.
     /// Cancellation ends only the wait: the request is still delivered.
     /// </remarks>
     /// <returns>
@@ -35,9 +37,14 @@ public sealed partial class Tracker
     public Task<HoldersResult> ReauthorizeAsync(string userId, CancellationToken cancellationToken = default)
     {
         Settings.CheckKey(userId);
-        return _reauthorizations.SendAsync(userId).WaitAsync(cancellationToken);
+        return ResultOfAsync(_removals.SendAsync(UserFilter(userId), RemovalAction.Reauthorize, reason: "")).WaitAsync(cancellationToken);
     }
 
     /// <summary>Notifies the client endpoints of every node that a sign-in has ended, or when it will.</summary>
-    internal Task SignOutAsync(string name, string signInId) => _reauthorizations.SendAsync(name, signInId);
+    internal Task SignOutAsync(string name, string signInId) => _removals.SendAsync(UserFilter(name), RemovalAction.SignOut, signInId);
+
+    /// <summary>Raises <c>SignedOut</c> again for the sign-outs that this node has received so far.</summary>
+    internal void RepeatSignOuts() => _runtime.TellUnlessTerminated(Part.Leases, new RemovalInput.SignOutsRequested());
+
+    private static RemovalFilter UserFilter(string user) => new(Topic: null, user, Owner: null);
 }

@@ -191,6 +191,8 @@ public sealed partial class Tracker
 
         // Replaces unpaired surrogates, as the wire and the store do, so that all copies hold the same text.
         var reason = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(ban.Reason));
-        await new BanCall(_runtime, new BanKey(key, ban.Topic), ban.Until.UtcTicks, reason).AskAsync(cancellationToken).ConfigureAwait(false);
+        await new BanCall(_runtime, new BanKey(key, ban.Topic), ban.Until.UtcTicks, reason)
+            .AskAsync(cancellationToken)
+            .ConfigureAwait(false);
     }
 }

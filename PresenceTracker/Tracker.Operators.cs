@@ -92,7 +92,7 @@ public sealed partial class Tracker
         ArgumentNullException.ThrowIfNull(presences);
         CheckReason(reason);
         var action = disconnect ? HolderAction.Disconnect : HolderAction.Remove;
-        var call = new HolderCall(action, [], reason) { Began = LeaseClock.Next(), IsRemembered = true };
+        var call = new HolderCall(action, [], reason) { Began = LeaseClock.Next() };
         return await _leases.SendToHoldersAsync(call, presences, cancellationToken).ConfigureAwait(false);
     }
 
@@ -187,7 +187,8 @@ public sealed partial class Tracker
     {
         cancellationToken.ThrowIfCancellationRequested();
         CheckReason(reason);
-        return await _removals.RemoveAsync(filter, disconnect, reason).WaitAsync(cancellationToken).ConfigureAwait(false);
+        var action = disconnect ? RemovalAction.Disconnect : RemovalAction.Remove;
+        return await _removals.SendAsync(filter, action, reason).WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
     private static async Task<HoldersResult> ResultOfAsync(Task<RemovalOutcome> removal)

@@ -33,7 +33,6 @@ public sealed partial class Tracker
     private readonly Action<string> _connectionLost;
     private readonly LeaseForwarding _leases;
     private readonly LeaseHandoverRequests _leaseHandover;
-    private readonly ReauthorizationRequests _reauthorizations;
     private readonly RemovalRequests _removals;
     private readonly RequestCheck _check;
 
@@ -51,7 +50,6 @@ public sealed partial class Tracker
         _connectionLost = ConnectionLost;
         _leases = new LeaseForwarding(runtime, _shards);
         _leaseHandover = new LeaseHandoverRequests(runtime);
-        _reauthorizations = new ReauthorizationRequests(runtime, _leases);
         _removals = new RemovalRequests(runtime);
         _check = new RequestCheck(runtime.Settings);
     }

@@ -138,6 +138,10 @@ internal sealed class RelayedWrites(
     /// <returns>The call that repeats the operation at another holder, or null if there is nothing to repeat.</returns>
     private LeaseCall? CallOf(WriteOperation operation, TrackStatus status)
     {
+        // The log of commands brings a removal to the receiver too.
+        if (operation is WriteOperation.EndLease { IsPartOfRemoval: true })
+            return null;
+
         var isVoid = status == TrackStatus.Conflict || (operation as WriteOperation.Renew)?.IsOverdue(clock) == true;
         if (isVoid || LeaseCall.Of(operation) is not { } call)
             return null;

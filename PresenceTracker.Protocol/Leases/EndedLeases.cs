@@ -9,13 +9,6 @@ internal sealed class EndedLeases(int max, TimeSpan keptFor)
     /// <summary>Whether no end is remembered. An expired end counts until the next call removes it.</summary>
     public bool IsEmpty => _latest.Count == 0;
 
-    /// <summary>Returns the leases with a remembered end, in the order in which those were added.</summary>
-    public IEnumerable<PresenceId> Ids(MonotonicTime now)
-    {
-        ForgetOlder(now);
-        return _inOrder.Select(entry => entry.End).Where(IsLatest).Select(end => end.Id);
-    }
-
     /// <summary>Remembers the end, unless the lease has a later one.</summary>
     /// <returns>Whether another end had to be dropped early to make room.</returns>
     public bool Add(LeaseEnd end, MonotonicTime now)

@@ -80,7 +80,6 @@ internal abstract record LeaseCall(PresenceId Id)
     /// <param name="ExpectedRef">The ref that the presence must still have; null for any.</param>
     internal sealed record Update(PresenceId Id, Meta Meta, string? ExpectedRef = null) : LeaseCall(Id);
 
-    /// <summary>A node repeats an end that the holder has missed, for example during a partition.</summary>
     internal sealed record End(PresenceId Id) : LeaseCall(Id);
 }
 
@@ -90,9 +89,6 @@ internal sealed record HolderCall(HolderAction Action, ImmutableArray<PresenceId
 {
     /// <summary>When the call began. A lease that was renewed later is not removed.</summary>
     internal LeaseStamp Began { get; init; }
-
-    /// <summary>Whether a holder that does not answer gets the removal when it returns. Only the called node knows this.</summary>
-    internal bool IsRemembered { get; init; }
 
     /// <summary>Returns the operations that the holder carries out, one for each id.</summary>
     /// <param name="nextRef">Returns a ref that no presence has yet.</param>

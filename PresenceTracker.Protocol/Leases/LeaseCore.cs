@@ -4,11 +4,9 @@ namespace PresenceTracker.Protocol.Leases;
 
 /// <summary>
 /// Sends requests about presences to the node that tracks them (their holder), and serves such requests from other nodes. Most renew or end
-/// a lease, a presence that expires unless it is renewed. An answer has its request's token. There are two kinds of request:
-/// - A local caller's completes once: on the answer, the loss of the holder, or a timeout. If a renewal gets no answer, the caller tracks
-///   the lease on this node instead, which moves it here: see <see cref="PresenceSet.NextTerm"/>.
-/// - A repeated end is one that got no answer, or that a holder has missed, as in a partition. No caller waits for it. It is retried until
-///   the holder answers or goes away, and the shards submit it again when the holder responds or returns.
+/// a lease, a presence that expires unless it is renewed. An answer has its request's token. A request completes once: on the
+/// answer, the loss of the holder, or a timeout. If a renewal gets no answer, the caller tracks the lease on this node instead, which moves
+/// it here: see <see cref="PresenceSet.NextTerm"/>. An end that gets none goes into the log of commands.
 /// </summary>
 /// <param name="firstToken">Must differ between runs of the process, so that an answer to an earlier run matches no new request.</param>
 /// <remarks>Not thread-safe: one actor owns it.</remarks>
@@ -16,9 +14,7 @@ internal sealed class LeaseCore(LeaseOptions options, ulong firstToken)
 {
     private readonly SortedDictionary<string, NodeId> _peers = new(StringComparer.Ordinal);
     private readonly SortedDictionary<ulong, OutstandingRequest> _outstanding = [];
-    private readonly SortedSet<NodeId> _missingEnds = [];
     private ulong _nextToken = firstToken;
-    private int _repeated;
     private int _serving;
 
     /// <summary>Requests that wait for an answer.</summary>
@@ -71,15 +67,11 @@ internal sealed class LeaseCore(LeaseOptions options, ulong firstToken)
                 }
 
                 break;
-            case LeaseInput.ResendLeaseEnds(var at, var ends):
-                Repeat(at, [.. ends.Select(end => new LeaseCall.End(end.Id) { NotAfter = end.At })], now, effects);
-                break;
             case LeaseInput.Served served:
                 Answer(served, now, effects);
                 break;
             case LeaseInput.AnswerOverdue(var token):
-                if (Complete(token, LeaseOutcome.Unanswered, default, effects) is { } silent)
-                    OnUnanswered(silent, now, effects);
+                Complete(token, LeaseOutcome.Unanswered, default, effects);
                 break;
             case LeaseInput.MessageReceived(var from, var message) when !IsValidSender(from, message):
                 effects.Add(new LeaseEffect.ReportViolation(LeaseViolation.NotAPeer, from));
@@ -125,7 +117,6 @@ internal sealed class LeaseCore(LeaseOptions options, ulong firstToken)
             _peers.Remove(peer.Address);
         }
 
-        _missingEnds.Remove(peer);
         foreach (var (token, _) in _outstanding.Where(request => request.Value.Holder == peer).ToList())
         {
             Complete(token, LeaseOutcome.Unanswered, default, effects);
@@ -139,47 +130,11 @@ internal sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         // process at the same address would answer that the presence does not exist, although all other nodes list it.
         var peer = _peers.GetValueOrDefault(holder.Address);
         var isUp = peer?.IsSameProcess(holder) == true;
-        if (isUp && _outstanding.Count - _repeated < options.OutstandingMax)
+        if (isUp && _outstanding.Count < options.OutstandingMax)
             return peer;
 
         effects.Add(new LeaseEffect.RequestCompleted(number, isUp ? LeaseOutcome.Refused : LeaseOutcome.Unanswered, default));
         return null;
-    }
-
-    // One request per silent holder is enough: once that is answered, the shards submit all ends that the holder has missed.
-    private void OnUnanswered(OutstandingRequest request, LeaseStamp now, List<LeaseEffect> effects)
-    {
-        var ends = request.Calls.RemoveAll(call => call is not LeaseCall.End);
-        if (ends.IsEmpty)
-            return;
-
-        _missingEnds.Add(request.Holder);
-        if (!_outstanding.Values.Any(other => other.Number is null && other.Holder == request.Holder))
-            Repeat(request.Holder, ends, now, effects);
-    }
-
-    /// <summary>Sends ends until the holder answers. Each keeps its time, so it cannot remove a later renewal.</summary>
-    private void Repeat(NodeId at, ImmutableArray<LeaseCall> ends, LeaseStamp now, List<LeaseEffect> effects)
-    {
-        if (!_peers.TryGetValue(at.Address, out var holder))
-        {
-            return;
-        }
-
-        var sent = 0;
-        foreach (var calls in Split(ends, options))
-        {
-            // Repeated ends have their own limit, so that a silent holder cannot cause callers' requests to be rejected.
-            if (_repeated >= options.RepeatedMax)
-            {
-                effects.Add(new LeaseEffect.ReportLeaseEndsDropped(ends.Length - sent));
-                return;
-            }
-
-            _repeated++;
-            SendCalls(new OutstandingRequest(Number: null, holder, now + options.AnswerWait, calls), now, effects);
-            sent += calls.Length;
-        }
     }
 
     /// <summary>
@@ -241,27 +196,18 @@ internal sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         }
 
         Complete(answer.Token, LeaseOutcome.Answered, answer.Results, effects);
-        if (request.Number is null && _missingEnds.Remove(request.Holder))
-            effects.Add(new LeaseEffect.HolderResponded(request.Holder));
     }
 
-    /// <returns>Null if the request was already completed.</returns>
-    private OutstandingRequest? Complete(ulong token, LeaseOutcome outcome, ImmutableArray<TrackResult> results, List<LeaseEffect> effects)
+    private void Complete(ulong token, LeaseOutcome outcome, ImmutableArray<TrackResult> results, List<LeaseEffect> effects)
     {
-        if (!_outstanding.Remove(token, out var request))
-            return null;
-
-        if (request.Number is { } number)
-            effects.Add(new LeaseEffect.RequestCompleted(number, outcome, results));
-        else
-            _repeated--;
-        return request;
+        if (_outstanding.Remove(token, out var request))
+            effects.Add(new LeaseEffect.RequestCompleted(request.Number, outcome, results));
     }
 
-    /// <param name="Number">The caller's number for the request; null for repeated ends.</param>
+    /// <param name="Number">The caller's number for the request.</param>
     /// <param name="Until">When the request times out.</param>
     /// <param name="Calls">Empty for a <see cref="HolderCall"/>.</param>
-    private readonly record struct OutstandingRequest(ulong? Number, NodeId Holder, LeaseStamp Until, ImmutableArray<LeaseCall> Calls)
+    private readonly record struct OutstandingRequest(ulong Number, NodeId Holder, LeaseStamp Until, ImmutableArray<LeaseCall> Calls)
     {
         /// <summary>How many results the answer must have.</summary>
         public int CallCount { get; init; }

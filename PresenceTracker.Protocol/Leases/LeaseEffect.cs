@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Leases;
 /// <summary>An action that the caller of <see cref="LeaseCore"/> must execute. The set of subtypes is closed.</summary>
 /// <remarks>
 /// A lease is a presence that expires unless it is renewed. The core sends requests to renew or end one to its holder, the node that tracks
-/// it, and serves such requests from other nodes. If a holder has missed the end of a lease, the core resends that end later.
+/// it, and serves such requests from other nodes.
 /// </remarks>
 internal abstract record LeaseEffect
 {
@@ -27,10 +27,7 @@ internal abstract record LeaseEffect
     /// <param name="Results">In the order of the calls if they were answered; default otherwise.</param>
     public sealed record RequestCompleted(ulong Number, LeaseOutcome Outcome, ImmutableArray<TrackResult> Results) : LeaseEffect;
 
-    /// <summary>Pass this to the shards, so that they submit the ends that the holder has missed while it was silent.</summary>
-    internal sealed record HolderResponded(NodeId Holder) : LeaseEffect;
-
-    /// <summary>Count these ends as dropped. The core does not resend them, because too many requests already wait for an answer.</summary>
+    /// <summary>Count these commands as dropped: the log is full, and a peer has yet to receive them.</summary>
     public sealed record ReportLeaseEndsDropped(int Count) : LeaseEffect;
 
     /// <summary>Count a violation: a node sent an invalid message or was not (yet) a peer. Nothing else changed.</summary>

@@ -23,12 +23,6 @@ internal abstract record LeaseInput : IPartMessage
     /// <summary>Like <see cref="Asked"/>, but removes or refreshes presences of any kind, not only leases.</summary>
     public sealed record HolderAsked(ulong Number, NodeId Holder, HolderCall Call) : LeaseInput;
 
-    /// <summary>
-    /// These leases were ended through this node, and the holder has missed that. The core resends the ends until the holder answers or
-    /// goes away. The holder keeps any lease that it has tracked or renewed since the end.
-    /// </summary>
-    internal sealed record ResendLeaseEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : LeaseInput;
-
     /// <summary>The shards have carried out <see cref="LeaseEffect.Serve"/>, so the core can answer the requesting node.</summary>
     /// <param name="Results">In the order of the calls; default if a shard has failed and the outcome is unknown.</param>
     public sealed record Served(NodeId To, ulong Token, ImmutableArray<TrackResult> Results) : LeaseInput;

@@ -8,18 +8,12 @@ namespace PresenceTracker.Protocol.Leases;
 /// a change of visibility finds no lease there, this node catches up with its peers, because one may have just tracked it.
 /// </summary>
 /// <param name="results">Receives the results in the order of the operations.</param>
-/// <param name="began">When the call began, if that was earlier than now.</param>
-internal sealed class OwnerWrite(
-    WriteSteps node,
-    IReadOnlyList<WriteOperation> operations,
-    TrackResult?[] results,
-    LeaseStamp? began = null
-)
+internal sealed class OwnerWrite(WriteSteps node, IReadOnlyList<WriteOperation> operations, TrackResult?[] results)
 {
     private static readonly TrackResult Unanswered = new(TrackStatus.Unanswered, null);
 
     private readonly SortedSet<(int Index, NodeId Holder)> _asked = [];
-    private LeaseStamp? _began = began;
+    private LeaseStamp? _began;
 
     // The ends that have found no local copy, and so are not remembered yet.
     private List<int>? _endsElsewhere;
@@ -53,7 +47,7 @@ internal sealed class OwnerWrite(
     }
 
     /// <summary>Yields renewals at other holders, then all else locally, then the other writes at other holders.</summary>
-    public IEnumerable<WriteStep> AsListed()
+    private IEnumerable<WriteStep> AsListed()
     {
         if (operations.Any(ChangesExisting))
             _began = Began;

@@ -147,6 +147,8 @@ internal sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCou
                 Serve(new IncomingRequest(to, [.. operations], ResponderFor(to, token, context)), context);
                 break;
             case LeaseEffect.ServeHolder(var to, var token, var call):
+                foreach (var command in PreviousReleaseCommands.EffectsOf(call))
+                    context.Execute(command);
                 context.Execute(effect);
                 Serve(to, call, ResponderFor(to, token, context), context);
                 break;
@@ -154,10 +156,6 @@ internal sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCou
                 context.Execute(completed);
                 _callbacks.Remove(completed.Number, out var onCompleted);
                 onCompleted!(completed.Outcome, completed.Results);
-                break;
-            case LeaseEffect.HolderResponded(var holder):
-                for (var shard = 0; shard < shardCount; shard++)
-                    context.Tell(Part.Shard0 + shard, new ReplicationInput.HolderResponded(holder));
                 break;
             default:
                 context.Execute(effect);
@@ -211,16 +209,10 @@ internal sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCou
             }
             else if (--waiting == 0)
             {
-                if (!isRejected && step.HolderCall is { IsRemembered: true } removal)
-                {
-                    var missed = step.Calls.Where((_, index) => step.Answers[index] is null);
-                    Removals.RememberMissed(removal, missed.Select(one => (one.Holder, one.Call.Id)), context);
-                }
-
                 if (isRejected)
                     forwarded.Reject(options.OutstandingMax);
                 else
-                    forwarded.Complete();
+                    Removals.LogUnanswered(step, forwarded.Complete, context);
             }
 
             void OnResponse(LeaseOutcome outcome, ImmutableArray<TrackResult> results)

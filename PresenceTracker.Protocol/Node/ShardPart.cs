@@ -316,8 +316,8 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
                     new ShardRequest([.. ids.Select(id => new WriteOperation.Reclaim(id, NextRef()))])
                 );
                 break;
-            case ReplicationEffect.ResendLeaseEnds(var holder, var ends):
-                context.Tell(Part.Leases, new LeaseInput.ResendLeaseEnds(holder, ends));
+            case ReplicationEffect.LogLeaseEnds(var ends):
+                context.Tell(Part.Leases, new RemovalInput.EndsMissed(ends));
                 break;
             case ReplicationEffect.ScheduleTimer(var timer, var after) when after <= TimeSpan.Zero:
                 context.Tell(Part.Shard0 + identity.Shard, new ReplicationInput.TimerFired(timer));

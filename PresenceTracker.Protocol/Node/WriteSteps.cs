@@ -37,37 +37,6 @@ internal sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnum
 
         yield return atHolders;
         atHolders.Answers.CopyTo(results, 0);
-        if (holderCall.Action == HolderAction.Refresh)
-            yield break;
-
-        // First fallback: end the unanswered leases with plain lease requests. This node remembers such an end, and sends it to a
-        // disconnected holder when it returns.
-        var began = holderCall.Began;
-        var ends = presences.Select(presence => WriteOperation.EndOf(presence.Id) with { NotAfter = began }).ToList();
-        var unanswered = Enumerable.Range(0, ends.Count).Where(i => ends[i] is WriteOperation.EndLease && results[i] is null).ToList();
-        var ended = new TrackResult?[unanswered.Count];
-        foreach (var step in new OwnerWrite(this, [.. unanswered.Select(index => ends[index])], ended, began).AsListed())
-            yield return step;
-        for (var i = 0; i < ended.Length; i++)
-            results[unanswered[i]] = ended[i] is { Status: TrackStatus.Untracked } ? ended[i] : results[unanswered[i]];
-
-        // Second fallback: a departed node cannot end its presences, and all nodes keep listing those with a leave grace (time for the user
-        // to reconnect). So ask all live nodes to remove their copies. That counts as ended if this node answers and the holder is gone.
-        var held = Enumerable.Range(0, ends.Count).Where(i => results[i] is null && presences[i].LeaveGrace > TimeSpan.Zero).ToList();
-        var live = directory.LiveNodeEffects.Select(up => up.Node.Node).Prepend(directory.Self);
-        var calls =
-            from node in live.Except(held.Select(index => presences[index].Node))
-            from index in held
-            select (index, node, CallFor(presences[index]));
-        if (WriteStep.AtHolders.Of(calls, holderCall with { Action = HolderAction.Remove, IsRemembered = false }) is not { } atAll)
-            yield break;
-
-        yield return atAll;
-        foreach (var ((index, node, _), answer) in atAll.Calls.Zip(atAll.Answers))
-        {
-            if (IsSelf(node) && answer is not null && !directory.IsLive(presences[index].Node))
-                results[index] = new TrackResult(TrackStatus.Untracked, null);
-        }
     }
 
     internal IEnumerable<Presence> Listed(PresenceId id) => listed(id);

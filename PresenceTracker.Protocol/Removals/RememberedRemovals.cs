@@ -7,13 +7,13 @@ namespace PresenceTracker.Protocol.Removals;
 /// All shards share it. Thread-safe.
 /// </summary>
 /// <param name="startedAt">A stamp from the start of the node.</param>
-internal sealed class RememberedRemovals(LeaseStamp startedAt)
+internal sealed class RememberedRemovals(LeaseStamp startedAt, int max = LeaseOptions.DefaultRecordsMax)
 {
     // No topic, key or owner is empty.
     private const string Any = "";
 
     private readonly Lock _gate = new();
-    private readonly EndedLeases _byFilter = new(RemovalsPart.RecordsMax, RemovalsPart.KeptFor);
+    private readonly EndedLeases _byFilter = new(max, RemovalsPart.KeptFor);
 
     public LeaseStamp StartedAt => startedAt;
 

@@ -33,7 +33,8 @@ internal sealed class RemovalBatch(List<DueRemoval> removals, Action<ILookup<int
     /// <param name="shardCount">0 if the shards have not started.</param>
     public void Start(int shardCount, IPartContext context)
     {
-        var shards = Enumerable.Range(0, shardCount).Where(shard => removals.Exists(due => Concerns(due.Record.Filter, shard))).ToList();
+        var filters = removals.Where(due => due.Record.EndsPresences).Select(due => due.Record.Filter);
+        var shards = Enumerable.Range(0, shardCount).Where(shard => filters.Any(filter => Concerns(filter, shard))).ToList();
         _pendingShards = shards.Count;
         shards.ForEach(shard => context.Tell(Part.Shard0 + shard, this));
         CompleteIfDone();
@@ -59,7 +60,7 @@ internal sealed class RemovalBatch(List<DueRemoval> removals, Action<ILookup<int
         List<(int Index, Presence Presence, RemovalFate Fate)> found = [];
         List<(int Index, Presence Own, WriteOperation End)> ends = [];
         List<WriteOperation> unlistings = [];
-        foreach (var (index, (record, cutoff, isPrompt)) in removals.Index())
+        foreach (var (index, (record, cutoff, isPrompt)) in removals.Index().Where(due => due.Item.Record.EndsPresences))
         {
             // Owners have no index. A late removal concerns only this node's presences, so it need not scan the others.
             var scansOwn = !isPrompt && record.Filter is { Topic: null, Key: null };
@@ -108,10 +109,14 @@ internal sealed class RemovalBatch(List<DueRemoval> removals, Action<ILookup<int
             context.Tell(Part.Shard0 + shard, this);
     }
 
-    private static WriteOperation EndOf(Presence presence, RemovalCall record, LeaseStamp cutoff) =>
-        presence.Term > 0
-            ? new WriteOperation.EndLease(presence.Id, record.Reason) { NotAfter = cutoff, IsPartOfRemoval = true }
-            : new WriteOperation.Untrack(presence.Id, RemovalCause.Removed, record.Reason);
+    private static WriteOperation EndOf(Presence presence, RemovalCall record, LeaseStamp cutoff)
+    {
+        if (presence.Term == 0)
+            return new WriteOperation.Untrack(presence.Id, RemovalCause.Removed, record.Reason);
+
+        var reason = record.Action == RemovalAction.EndLease ? null : record.Reason;
+        return new WriteOperation.EndLease(presence.Id, reason) { NotAfter = cutoff, IsPartOfRemoval = true };
+    }
 
     private void CompleteIfDone()
     {

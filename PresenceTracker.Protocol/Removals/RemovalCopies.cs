@@ -1,23 +1,27 @@
 namespace PresenceTracker.Protocol.Removals;
 
 /// <summary>The latest removals that this node has applied, to pass them on if their sender is lost, and to skip repeats.</summary>
-internal sealed class RemovalCopies(LeaseClock clock)
+internal sealed class RemovalCopies(LeaseClock clock, int max)
 {
     private readonly Queue<Copy> _inOrder = [];
-    private readonly LookupTable<(RemovalFilter, bool, long), bool> _known = new();
+    private readonly LookupTable<(RemovalFilter, RemovalAction, long), bool> _known = new();
+
+    /// <summary>The oldest comes first.</summary>
+    public IEnumerable<RemovalCall> All => _inOrder.Select(copy => copy.Record);
 
     /// <param name="from">Null if this node sends the removal itself.</param>
     /// <returns>False if it is known already.</returns>
     public bool TryAdd(RemovalCall record, RemovalPeer? from)
     {
-        var id = (record.Filter, record.Disconnects, record.Began.Ticks);
+        var now = clock.Next();
+        while (_inOrder.TryPeek(out var oldest) && now - oldest.AddedAt >= RemovalsPart.KeptFor)
+            _known.Remove(_inOrder.Dequeue().Id);
+
+        var id = (record.Filter, record.Action, record.Began.Ticks);
         if (_known.Contains(id))
             return false;
 
-        var now = clock.Next();
-        while (
-            _inOrder.TryPeek(out var oldest) && (_inOrder.Count >= RemovalsPart.RecordsMax || now - oldest.AddedAt >= RemovalsPart.KeptFor)
-        )
+        if (_inOrder.Count >= max)
             _known.Remove(_inOrder.Dequeue().Id);
         _known[id] = true;
         _inOrder.Enqueue(new Copy(id, record, now) { From = from });
@@ -34,7 +38,7 @@ internal sealed class RemovalCopies(LeaseClock clock)
         return orphans.ConvertAll(copy => copy.Record);
     }
 
-    private sealed record Copy((RemovalFilter, bool, long) Id, RemovalCall Record, LeaseStamp AddedAt)
+    private sealed record Copy((RemovalFilter, RemovalAction, long) Id, RemovalCall Record, LeaseStamp AddedAt)
     {
         public RemovalPeer? From { get; set; }
     }

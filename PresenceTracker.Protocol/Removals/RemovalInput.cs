@@ -1,3 +1,5 @@
+using PresenceTracker.Protocol.Leases;
+
 namespace PresenceTracker.Protocol.Removals;
 
 /// <summary>A local message to <see cref="RemovalsPart"/>.</summary>
@@ -7,9 +9,19 @@ internal abstract record RemovalInput
 
     /// <summary>A caller's removal.</summary>
     /// <param name="Completed">Called once. The outcome is null if the call was rejected, because too many are waiting.</param>
-    public sealed record Requested(RemovalCall Record, Action<RemovalOutcome?> Completed) : RemovalInput;
+    public sealed record Requested(RemovalCall Record, Action<RemovalOutcome?> Completed) : RemovalInput
+    {
+        /// <summary>A holder that has just failed to answer, and is not waited for again.</summary>
+        public NodeId? SilentHolder { get; init; }
+    }
 
-    public sealed record WaitOver(ulong Number) : RemovalInput;
+    /// <summary>A shard has found copies of these leases that have missed their ends.</summary>
+    public sealed record EndsMissed(ImmutableArray<LeaseEnd> Ends) : RemovalInput;
+
+    /// <summary>Asks for the remembered sign-outs again, because their listener has started after the node.</summary>
+    public sealed record SignOutsRequested : RemovalInput;
+
+    public sealed record WaitOver(List<ulong> Numbers) : RemovalInput;
 
     public sealed record RetryDue(RemovalPeer Peer, ulong Token) : RemovalInput;
 
@@ -41,3 +53,10 @@ internal sealed record RemovalApplied(
     ImmutableArray<PresenceId> Ended,
     bool ClosesAllConnections
 );
+
+/// <summary>An effect: the user's connections on this node must be authorized again.</summary>
+internal sealed record ReauthorizationDue(string User);
+
+/// <summary>An effect: a sign-in has ended.</summary>
+/// <param name="Age">How long ago. What has authenticated since is another sign-in.</param>
+internal sealed record SignOutDue(string User, string SignInId, TimeSpan Age);

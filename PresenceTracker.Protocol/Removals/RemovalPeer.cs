@@ -7,6 +7,8 @@ internal sealed class RemovalPeer(NodeRecord record, LeaseStamp metAt)
 {
     public NodeId Node { get; set; } = record.Node;
 
+    public uint Release { get; } = record.Release;
+
     public LeaseStamp MetAt => metAt;
 
     /// <summary>Also true once it has been removed.</summary>

@@ -13,17 +13,31 @@ internal sealed class RemovalReceiver(LeaseClock clock, RememberedRemovals remem
     /// <summary>0 until the shards have started.</summary>
     public int ShardCount { get; set; }
 
-    public void ApplyOwn(RemovalCall record, Action<IEnumerable<(Presence Presence, RemovalFate Fate)>> completed, IPartContext context)
-    {
-        copies.TryAdd(record, from: null);
-        Apply(from: null, [new DueRemoval(record, record.Began, IsPrompt: true)], found => completed(found[0]), context);
-    }
-
-    /// <summary>Applies removals of this node for which no caller waits.</summary>
-    public void ApplyOwn(List<RemovalCall> records, IPartContext context)
+    /// <summary>Applies records of this node whose callers wait.</summary>
+    /// <param name="completed">Gets the matching presences by the index of the record.</param>
+    public void ApplyOwn(
+        List<RemovalCall> records,
+        Action<ILookup<int, (Presence Presence, RemovalFate Fate)>> completed,
+        IPartContext context
+    )
     {
         records.ForEach(record => copies.TryAdd(record, from: null));
-        Apply(from: null, records.ConvertAll(record => new DueRemoval(record, record.Began, IsPrompt: false)), _ => { }, context);
+        Apply(from: null, records.ConvertAll(record => new DueRemoval(record, record.Began, IsPrompt: true)), completed, context);
+    }
+
+    /// <summary>Applies records of this node for which no caller waits.</summary>
+    /// <returns>Those that this node has not had before.</returns>
+    public List<RemovalCall> ApplyUnknown(IEnumerable<RemovalCall> records, IPartContext context)
+    {
+        var unknown = records.Where(record => copies.TryAdd(record, from: null)).ToList();
+        Apply(from: null, unknown.ConvertAll(record => new DueRemoval(record, record.Began, IsPrompt: false)), _ => { }, context);
+        return unknown;
+    }
+
+    public void RepeatSignOuts(IPartContext context)
+    {
+        foreach (var record in copies.All.Where(record => record.Action == RemovalAction.SignOut))
+            context.Execute(SignOutOf(record, record.Began));
     }
 
     public void Serve(RemovalPeer peer, RemovalMessage.RemovalRequest request, IPartContext context)
@@ -68,8 +82,13 @@ internal sealed class RemovalReceiver(LeaseClock clock, RememberedRemovals remem
         new(
             record,
             arrival.AtMost(record.IsAwaited ? record.Began + LeaseClock.CallDelayMax : ReadingAt(record, from)),
-            IsPrompt: record.IsAwaited && arrival - record.Began <= answerWait
+            IsPrompt: record.IsAwaited && arrival - record.Began <= CallTimeOf(record)
         );
+
+    // A record for one presence follows a request that its holder has let time out.
+    private TimeSpan CallTimeOf(RemovalCall record) => record.Filter.NamesOnePresence ? 2 * answerWait : answerWait;
+
+    private SignOutDue SignOutOf(RemovalCall record, LeaseStamp cutoff) => new(record.Filter.Key!, record.Reason, clock.Next() - cutoff);
 
     private LeaseStamp ReadingAt(RemovalCall record, RemovalPeer from) => clock.ReadingAt(record.Began, from.MetAt + AlignmentTime);
 
@@ -80,22 +99,44 @@ internal sealed class RemovalReceiver(LeaseClock clock, RememberedRemovals remem
         IPartContext context
     )
     {
-        removals.ForEach(due => remembered.Add(due.Record.Filter, due.Cutoff, context.Now));
+        foreach (var due in removals.Where(due => due.Record.EndsPresences))
+            remembered.Add(due.Record.Filter, due.Cutoff, context.Now);
         new RemovalBatch(removals, OnApplied).Start(ShardCount, context);
 
         // Connections close only after all shards are done. Otherwise each would be notified of its own leave.
         void OnApplied(ILookup<int, (Presence Presence, RemovalFate Fate)> found)
         {
-            foreach (var (index, (record, cutoff, isPrompt)) in removals.Index())
+            foreach (var (index, due) in removals.Index())
             {
-                var ended = found[index].Where(one => one.Fate == RemovalFate.Ended).Select(one => one.Presence.Id).ToImmutableArray();
-                var hasReconnected = !isPrompt && found[index].Any(one => one is { Fate: RemovalFate.Later, Presence.Term: 0 });
-                var couldBeConnected = isPrompt || cutoff > remembered.StartedAt;
-                if (!ended.IsEmpty || couldBeConnected)
-                    context.Execute(new RemovalApplied(from, record, cutoff, ended, couldBeConnected && !hasReconnected));
+                if (EffectOf(from, due, found[index]) is { } effect)
+                    context.Execute(effect);
             }
 
             completed(found);
         }
+    }
+
+    /// <returns>What the node's connections must do; null for nothing.</returns>
+    private object? EffectOf(NodeId? from, DueRemoval due, IEnumerable<(Presence Presence, RemovalFate Fate)> found)
+    {
+        var (record, cutoff, isPrompt) = due;
+        var couldBeConnected = isPrompt || cutoff > remembered.StartedAt;
+        switch (record.Action)
+        {
+            case RemovalAction.EndLease:
+                return null;
+            case RemovalAction.Reauthorize:
+                return couldBeConnected ? new ReauthorizationDue(record.Filter.Key!) : null;
+            case RemovalAction.SignOut:
+                // A node that has started since must reject the credentials too.
+                return SignOutOf(record, cutoff);
+        }
+
+        var ended = found.Where(one => one.Fate == RemovalFate.Ended).Select(one => one.Presence.Id).ToImmutableArray();
+        if (ended.IsEmpty && !couldBeConnected)
+            return null;
+
+        var hasReconnected = !isPrompt && found.Any(one => one is { Fate: RemovalFate.Later, Presence.Term: 0 });
+        return new RemovalApplied(from, record, cutoff, ended, couldBeConnected && !hasReconnected);
     }
 }

@@ -15,47 +15,39 @@ internal sealed class RemovalSender(
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan SilentRetryInterval = TimeSpan.FromSeconds(1);
 
-    private readonly RemovalLog _log = new(RemovalsPart.RecordsMax, RemovalsPart.KeptFor);
+    private readonly RemovalLog _log = new(options.RecordsMax, RemovalsPart.KeptFor);
     private readonly SortedDictionary<ulong, WaitingCall> _calls = [];
     private readonly TokenSource _tokens = new();
 
-    public void Begin(RemovalInput.Requested request, IPartContext context)
+    public void Begin(List<RemovalInput.Requested> requests, IPartContext context)
     {
-        var now = context.Now;
-        if (!MakeRoom(context))
+        List<ulong> numbers = [];
+        foreach (var request in requests)
         {
-            request.Completed(null);
-            return;
+            if (MakeRoom(context))
+                numbers.Add(Add(request, context.Now));
+            else
+                request.Completed(null);
         }
 
-        var number = _log.Add(request.Record, now);
-        var call = _calls[number] = new WaitingCall(request, now, clock.Next());
-        call.Awaited.AddRange(peers.Values.Where(peer => !unresponsive.IsUnreachable(peer.Node)));
         SendToIdlePeers(context);
         if (peers.Count > 0)
-            context.Schedule(new RemovalInput.WaitOver(number), options.AnswerWait);
-        receiver.ApplyOwn(request.Record, OnAppliedHere, context);
+            context.Schedule(new RemovalInput.WaitOver(numbers), options.AnswerWait);
+        receiver.ApplyOwn(numbers.ConvertAll(number => _calls[number].Request.Record), OnApplied, context);
 
-        void OnAppliedHere(IEnumerable<(Presence Presence, RemovalFate Fate)> found)
+        void OnApplied(ILookup<int, (Presence Presence, RemovalFate Fate)> found)
         {
-            call.Count += found.Count(one => one.Fate == RemovalFate.Ended);
-            call.OfOthers = [.. found.Where(one => one.Fate is RemovalFate.Elsewhere or RemovalFate.Unlisted)];
-
-            // The holder of a listed presence can change the result, so it is waited for even if it is suspect or silent.
-            var holders = call.OfOthers.Select(one => PeerOf(one.Presence)).OfType<RemovalPeer>().Except(call.Awaited).ToList();
-            if (!call.HasTimedOut)
-                call.Awaited.AddRange(holders.Where(peer => !peer.IsDown && peer.Acknowledged < number));
-            CompleteIfDone(number, context);
+            foreach (var (index, number) in numbers.Index())
+                OnAppliedHere(number, found[index], context);
         }
     }
 
-    /// <summary>Sends removals whose caller no longer waits.</summary>
-    public void Remember(List<RemovalCall> records, IPartContext context)
+    /// <summary>Sends records for which no caller waits, unless they are in the log already.</summary>
+    public void Remember(IEnumerable<RemovalCall> records, IPartContext context)
     {
-        foreach (var record in records.TakeWhile(_ => MakeRoom(context)))
+        foreach (var record in receiver.ApplyUnknown(records, context).TakeWhile(_ => MakeRoom(context)))
             _log.Add(record, context.Now);
         SendToIdlePeers(context);
-        receiver.ApplyOwn(records, context);
     }
 
     /// <summary>Sends the removals of a lost node, as far as they fit beside this node's own.</summary>
@@ -86,6 +78,8 @@ internal sealed class RemovalSender(
             }
         );
         clock.Share();
+        if (PreviousReleaseCommands.RequestFor(peer, records, clock) is { } commands)
+            context.Execute(new LeaseEffect.SendMessage(peer.Node, commands));
         context.Execute(
             new LeaseEffect.SendMessage(peer.Node, new RemovalMessage.RemovalRequest(due[0].Number, [.. records], clock.Next()))
         );
@@ -143,6 +137,32 @@ internal sealed class RemovalSender(
             CompleteIfDone(number, context);
     }
 
+    private static RemovalOutcome? Add(RemovalOutcome? outcome, int count) =>
+        outcome is null ? null : outcome with { Count = outcome.Count + count };
+
+    /// <returns>The record's number.</returns>
+    private ulong Add(RemovalInput.Requested request, MonotonicTime now)
+    {
+        var number = _log.Add(request.Record, now);
+        var call = _calls[number] = new WaitingCall(request, now, clock.Next());
+        call.Awaited.AddRange(peers.Values.Where(peer => !unresponsive.IsUnreachable(peer.Node) && !call.IsSilentHolder(peer)));
+        return number;
+    }
+
+    private void OnAppliedHere(ulong number, IEnumerable<(Presence Presence, RemovalFate Fate)> found, IPartContext context)
+    {
+        var call = _calls[number];
+        call.Count += found.Count(one => one.Fate == RemovalFate.Ended);
+        call.OfOthers = [.. found.Where(one => one.Fate is RemovalFate.Elsewhere or RemovalFate.Unlisted)];
+
+        // The holder of a listed presence can change the result, so it is waited for even if it is suspect or unresponsive.
+        var holders = call.OfOthers.Select(one => PeerOf(one.Presence)).OfType<RemovalPeer>().Except(call.Awaited).ToList();
+        holders.RemoveAll(call.IsSilentHolder);
+        if (!call.HasTimedOut)
+            call.Awaited.AddRange(holders.Where(peer => !peer.IsDown && peer.Acknowledged < number));
+        CompleteIfDone(number, context);
+    }
+
     /// <returns>False if the next record would displace one that a caller waits for.</returns>
     private bool MakeRoom(IPartContext context)
     {
@@ -183,7 +203,7 @@ internal sealed class RemovalSender(
         if (clock.Next() - call.ArrivalStamp - (context.Now - call.ArrivedAt) is var step && step > LeaseClock.CallDelayMax)
         {
             var again = record with { Began = record.Began + step };
-            Begin(new(again, outcome => completed(outcome is null ? null : outcome with { Count = outcome.Count + count })), context);
+            Begin([call.Request with { Record = again, Completed = outcome => completed(Add(outcome, count)) }], context);
             return;
         }
 
@@ -202,5 +222,7 @@ internal sealed class RemovalSender(
 
         /// <summary>The other nodes' matching presences that this node has listed; null until its shards are done.</summary>
         public List<(Presence Presence, RemovalFate Fate)>? OfOthers { get; set; }
+
+        public bool IsSilentHolder(RemovalPeer peer) => Request.SilentHolder?.IsSameProcess(peer.Node) == true;
     }
 }

@@ -1,13 +1,14 @@
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Node;
+using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Removals;
 
 /// <summary>
-/// Carries removals by key or owner, and kicks, to every node. The called node keeps each as one <see cref="RemovalCall"/>, and sends it
-/// to each peer until that acknowledges it. A node that was unreachable thus applies it when it returns. If the called node is lost,
-/// others take its records over.
+/// The log of commands. It carries removals, kicks, reauthorizations, sign-outs and missed ends of leases to every node. The called node
+/// keeps each as one <see cref="RemovalCall"/>, and sends it to each peer until that acknowledges it. A node thus applies it when it
+/// returns or starts. If the called node is lost, others take its records over.
 /// </summary>
 /// <remarks>
 /// This is the hinted handoff of Dynamo (DeCandia et al., 2007, section 4.6). Deviation: the hint is a filter with a time, so it also
@@ -15,9 +16,6 @@ namespace PresenceTracker.Protocol.Removals;
 /// </remarks>
 internal sealed class RemovalsPart
 {
-    /// <summary>How many removals a node keeps for its peers, and how many it remembers as applied. Each takes about 300 bytes.</summary>
-    public const int RecordsMax = 10_000;
-
     /// <summary>As long as a silent node is kept by default.</summary>
     public static readonly TimeSpan KeptFor = TimeSpan.FromMinutes(20);
 
@@ -43,7 +41,7 @@ internal sealed class RemovalsPart
     )
     {
         (_clock, _processId, _shardCount) = (clock, self.Incarnation.ProcessId, shardCount);
-        _copies = new RemovalCopies(clock);
+        _copies = new RemovalCopies(clock, options.RecordsMax);
         _receiver = new RemovalReceiver(clock, remembered, _copies, options.AnswerWait);
         _sender = new RemovalSender(_peers, _receiver, unresponsive, clock, options);
     }
@@ -53,10 +51,19 @@ internal sealed class RemovalsPart
         switch (message)
         {
             case RemovalInput.Requested request:
-                _sender.Begin(request, context);
+                _sender.Begin([request], context);
                 break;
-            case RemovalInput.WaitOver(var number):
-                _sender.OnWaitOver(number, context);
+            case RemovalInput.EndsMissed(var ends):
+                _sender.Remember(
+                    ends.Select(end => new RemovalCall(RemovalFilter.Of(end.Id), RemovalAction.EndLease, "", end.At)),
+                    context
+                );
+                break;
+            case RemovalInput.SignOutsRequested:
+                _receiver.RepeatSignOuts(context);
+                break;
+            case RemovalInput.WaitOver(var numbers):
+                numbers.ForEach(number => _sender.OnWaitOver(number, context));
                 break;
             case RemovalInput.RetryDue(var peer, var token) when peer.InFlight == token:
                 _sender.Send(peer, context);
@@ -73,16 +80,48 @@ internal sealed class RemovalsPart
         }
     }
 
-    /// <summary>Keeps a record for each presence of a call whose holder has not answered, and can still return.</summary>
-    public void RememberMissed(HolderCall call, IEnumerable<(NodeId Holder, PresenceId Id)> unanswered, IPartContext context)
+    /// <summary>
+    /// Logs each end or removal of the step that its holder has not answered. The record reaches that holder when it returns, any node to
+    /// which the lease has moved, and the nodes that still list a presence of a lost holder.
+    /// </summary>
+    /// <param name="completed">Called once the other nodes have the records. The step then has an answer for each that has ended.</param>
+    public void LogUnanswered(WriteStep.AtHolders step, Action completed, IPartContext context)
     {
-        var records = unanswered
-            .Where(one => Find(one.Holder) is not null)
-            .Select(one => new RemovalFilter(one.Id.Topic, one.Id.Key, one.Id.Owner))
-            .Select(filter => new RemovalCall(filter, Disconnects: call.Action == HolderAction.Disconnect, call.Text, call.Began))
-            .ToList();
-        if (records.Count > 0)
-            _sender.Remember(records, context);
+        List<RemovalInput.Requested> requests = [];
+        var pending = 0;
+        foreach (var (index, (_, holder, call)) in step.Calls.Index())
+        {
+            if (step.Answers[index] is null && RecordOf(call, step.HolderCall) is { } record)
+                requests.Add(new(record, outcome => OnCompleted(index, outcome)) { SilentHolder = holder });
+        }
+
+        pending = requests.Count;
+        if (pending == 0)
+            completed();
+        else
+            _sender.Begin(requests, context);
+
+        void OnCompleted(int index, RemovalOutcome? outcome)
+        {
+            if (outcome is { Count: > 0 })
+                step.Answers[index] = new TrackResult(TrackStatus.Untracked, null);
+            if (--pending == 0)
+                completed();
+        }
+    }
+
+    /// <returns>Null if the call ends nothing.</returns>
+    private RemovalCall? RecordOf(LeaseCall call, HolderCall? removal)
+    {
+        if (call is not LeaseCall.End || removal?.Action == HolderAction.Refresh)
+            return null;
+
+        var filter = RemovalFilter.Of(call.Id);
+        if (removal is null)
+            return new RemovalCall(filter, RemovalAction.EndLease, "", call.NotAfter - LeaseClock.CallDelayMax ?? _clock.Next());
+
+        var action = removal.Action == HolderAction.Disconnect ? RemovalAction.Disconnect : RemovalAction.Remove;
+        return new RemovalCall(filter, action, removal.Text, removal.Began);
     }
 
     private RemovalPeer? Find(NodeId node) =>

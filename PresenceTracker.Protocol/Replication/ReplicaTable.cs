@@ -71,12 +71,9 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public IEnumerable<Presence> ShownWith(PresenceId id) => _replicas.Values.Select(replica => replica.GetShown(id)).OfType<Presence>();
 
-    /// <summary>Includes hidden presences and all incarnations, because an unreachable node may have raised its incarnation.</summary>
-    public IEnumerable<Presence> PresencesAt(string address, IEnumerable<PresenceId> ids)
-    {
-        var replicas = AtAddress(address);
-        return ids.SelectMany(id => replicas.Select(replica => replica.Get(id)).OfType<Presence>());
-    }
+    /// <summary>Returns the stored presences with this id whose nodes are down, have withdrawn, or are still catching up.</summary>
+    public IEnumerable<Presence> HiddenWith(PresenceId id) =>
+        _replicas.Values.Where(replica => !replica.Visibility.IsAllShown).Select(replica => replica.Get(id)).OfType<Presence>();
 
     /// <summary>Stores and shows the replica of a new node. A node that was removed after a failure counts as returned.</summary>
     public void NodeUp(NodeRecord node) => Reactivate(node, wasDown: _purgedProcesses.Contains(node.Node.Incarnation.ProcessId));

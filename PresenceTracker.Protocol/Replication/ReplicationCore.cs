@@ -109,12 +109,9 @@ internal sealed class ReplicationCore
                     Set.Listing.BeginHold(hold);
                 else if (DepartureHold.EndedBy(effect) is { } responding)
                     Set.Listing.Arrivals.End(responding);
-                Handle(effect, now, effects);
+                Handle(effect, now);
                 CompleteBatch(now, effects);
                 _returning.OnMembershipChanged(effect, effects);
-                break;
-            case ReplicationInput.HolderResponded(var holder):
-                _ends.HolderReturned(holder, now, effects);
                 break;
             case ReplicationInput.Stalled(var delay):
                 Set.Listing.ReadDelay.Record(delay, now);
@@ -345,14 +342,13 @@ internal sealed class ReplicationCore
             effects.Add(new ReplicationEffect.TellGossip(new GossipInput.PushHandled(delivery.From, delivery.PushNumber)));
     }
 
-    // HolderReturned resends the ends of leases that the node may have missed. A renamed node is the same process under a new id.
-    private void Handle(MembershipEffect effect, MonotonicTime now, List<ReplicationEffect> effects)
+    // A renamed node is the same process under a new id.
+    private void Handle(MembershipEffect effect, MonotonicTime now)
     {
         switch (effect)
         {
             case MembershipEffect.NodeUp(var node):
                 Set.Replicas.NodeUp(node);
-                _ends.HolderReturned(node.Node, now, effects);
                 _rebuild.OnNodeUp(node);
                 break;
             case MembershipEffect.NodeTrusted(var node):
@@ -363,14 +359,12 @@ internal sealed class ReplicationCore
                 break;
             case MembershipEffect.NodeReturned(var node):
                 Set.Replicas.NodeReturned(node);
-                _ends.HolderReturned(node.Node, now, effects);
                 break;
             case MembershipEffect.NodeRemoved(var node, var reason):
                 Set.Replicas.NodeRemoved(node, reason, now);
                 break;
             case MembershipEffect.NodeRenamed(var old, var node):
                 Set.Replicas.NodeRenamed(old, node);
-                _ends.HolderReturned(old, now, effects);
                 break;
             case MembershipEffect.EpochRaised(var node, var epoch):
                 Set.Replicas.EpochRaised(node, epoch);

@@ -35,10 +35,8 @@ internal abstract record ReplicationEffect : IPartMessage
     /// <summary>A local presence ended by itself, for example after its leave grace, or because its lease moved to another node.</summary>
     public sealed record EndedAutomatically(PresenceId Id) : ReplicationEffect;
 
-    /// <summary>
-    /// Have the lease core ask that node to end these leases. They were ended while it was unreachable, and it may still hold them.
-    /// </summary>
-    internal sealed record ResendLeaseEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : ReplicationEffect;
+    /// <summary>Put these ends into the log of commands, because another node has a copy that has missed them.</summary>
+    internal sealed record LogLeaseEnds(ImmutableArray<LeaseEnd> Ends) : ReplicationEffect;
 
     /// <summary>Write a <see cref="WriteOperation.Reclaim"/> for each of these local leases.</summary>
     internal sealed record ReclaimLeases(ImmutableArray<PresenceId> Ids) : ReplicationEffect;

@@ -57,9 +57,6 @@ internal abstract record ReplicationInput : IPartMessage
         public DepartureHold? Hold { get; init; }
     }
 
-    /// <summary>A node that has not answered an end responds again, without having been marked down.</summary>
-    internal sealed record HolderResponded(NodeId Holder) : ReplicationInput;
-
     /// <summary>New connections are waiting to be admitted to this node. Send it at least once a second while they do.</summary>
     public sealed record ClientsWaiting : ReplicationInput;
 

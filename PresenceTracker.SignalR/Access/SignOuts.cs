@@ -43,7 +43,8 @@ internal sealed class SignOuts
     {
         (_tracker, _time) = (tracker, time ?? tracker.SystemClock);
         Extensions = new SignInExtensions(tracker, _time);
-        tracker.Events.SignedOut += Add;
+        tracker.Events.SignedOut += (name, signIn) => Add(name, signIn.Id, signIn.Age);
+        tracker.RepeatSignOuts();
     }
 
     /// <summary>Raised with the name of a sign-in, once it is rejected.</summary>
@@ -83,7 +84,7 @@ internal sealed class SignOuts
         if (HasEnded(cookieSignInId))
             return;
 
-        Add(cookieSignInId, OfCookie);
+        Add(cookieSignInId, OfCookie, age: TimeSpan.Zero);
         var notifying = _tracker.SignOutAsync(cookieSignInId, OfCookie);
         _tracker.Background.Observe(nameof(SignOuts), notifying);
         await notifying.WaitAsync(NotifyWithin, _tracker.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -112,7 +113,7 @@ internal sealed class SignOuts
         }
     }
 
-    private void Add(string name, string signInId)
+    private void Add(string name, string signInId, TimeSpan age)
     {
         if (Extensions.TryAdd(name, signInId))
             return;
@@ -128,8 +129,10 @@ internal sealed class SignOuts
                     _endedAt.Remove(oldest.SignIn);
             }
 
-            var now = _endedAt[(name, signInId)] = _time.GetTimestamp();
-            _oldestFirst.Enqueue(((name, signInId), now));
+            // A node can learn of a sign-out minutes later, and must then accept the user's next sign-in.
+            var at = _time.GetTimestamp() - (long)(age.TotalSeconds * _time.TimestampFrequency);
+            at = _endedAt[(name, signInId)] = Math.Max(at, _endedAt.GetValueOrDefault((name, signInId), at));
+            _oldestFirst.Enqueue(((name, signInId), at));
         }
 
         Added?.Invoke(name);

@@ -61,6 +61,5 @@ internal sealed class HandoverChecker : Checker
         }
     }
 
-    private static bool IsUserOf(SimulatedNode node, Presence presence) =>
-        presence.Node.Incarnation.ProcessId == node.ProcessId;
+    private static bool IsUserOf(SimulatedNode node, Presence presence) => presence.Node.Incarnation.ProcessId == node.ProcessId;
 }

@@ -23,24 +23,23 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
     public void Order(HolderAction action, string owner) =>
         node.Call(() =>
         {
-            var call = new HolderCall(action, [], "moderated")
-            {
-                Began = node.LeaseClock.Next(),
-                IsRemembered = action != HolderAction.Refresh,
-            };
+            var call = new HolderCall(action, [], "moderated") { Began = node.LeaseClock.Next() };
             var listed = ListedOf(owner).ToList();
             Run(_steps.CallHolders(call, listed, new TrackResult?[listed.Count]).GetEnumerator(), _ => { });
         });
 
     /// <summary>Removes the owner's presences on all nodes.</summary>
     /// <param name="completed">Called with the number of presences that have ended.</param>
-    public void RemoveOwner(string owner, bool disconnects, Action<int>? completed = null) =>
-        node.Call(() => Remove(new(Topic: null, Key: null, owner), disconnects, outcome => completed?.Invoke(outcome.Count)));
-
-    /// <summary>Begins a removal or a kick now. Call it from <see cref="SimulatedNode.Call"/>.</summary>
-    public void Remove(RemovalFilter filter, bool disconnects, Action<RemovalOutcome> completed)
+    public void RemoveOwner(string owner, bool disconnects, Action<int>? completed = null)
     {
-        var record = new RemovalCall(filter, disconnects, "moderated", node.LeaseClock.Next());
+        var action = disconnects ? RemovalAction.Disconnect : RemovalAction.Remove;
+        node.Call(() => Command(new(Topic: null, Key: null, owner), action, outcome => completed?.Invoke(outcome.Count)));
+    }
+
+    /// <summary>Begins a command for all nodes now. Call it from <see cref="SimulatedNode.Call"/>.</summary>
+    public void Command(RemovalFilter filter, RemovalAction action, Action<RemovalOutcome> completed)
+    {
+        var record = new RemovalCall(filter, action, "moderated", node.LeaseClock.Next());
         node.Tell(Part.Leases, new RemovalInput.Requested(record, outcome => node.Call(() => completed(outcome!))));
     }
 

@@ -16,6 +16,9 @@ internal sealed class SimulatedLeases(SimulatedNode node) : SimulatedPart(node, 
         ),
     };
 
+    /// <summary>The users whose sign-outs this node has applied.</summary>
+    public SortedSet<string> SignedOut { get; } = new(StringComparer.Ordinal);
+
     public override void Execute(object effect)
     {
         switch (effect)
@@ -32,6 +35,9 @@ internal sealed class SimulatedLeases(SimulatedNode node) : SimulatedPart(node, 
             case RemovalApplied applied:
                 Node.Cluster.Coverage.Add(applied.From is null ? "own removal applied" : "removal of another node applied");
                 Node.Cluster.Check(checker => checker.OwnersDisconnected(Node, applied.Ended));
+                break;
+            case SignOutDue signOut:
+                SignedOut.Add(signOut.User);
                 break;
             case LeaseEffect.RequestCompleted(_, var outcome, _):
                 Node.Cluster.Coverage.Add($"lease request: {outcome}");

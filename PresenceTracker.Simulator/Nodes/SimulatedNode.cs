@@ -49,7 +49,8 @@ internal sealed class SimulatedNode
                 : new LastSeenBacklog(keysMax: 8, Options.Store == StoreKind.Shared) { RenewalInterval = TimeSpan.FromSeconds(10) };
         LastSeen = new SimulatedLastSeen(this, backlog);
         Logins = new SimulatedLogins(this);
-        Add([Coordinator, Monitor, Delivery, Bans, LastSeen, Logins, new SimulatedLeases(this)]);
+        Leases = new SimulatedLeases(this);
+        Add([Coordinator, Monitor, Delivery, Bans, LastSeen, Logins, Leases]);
         Rooms = new SimulatedRooms(this);
         Add([Rooms, new SimulatedAdmission(this)]);
     }
@@ -96,6 +97,8 @@ internal sealed class SimulatedNode
     public SimulatedLastSeen LastSeen { get; }
 
     public SimulatedLogins Logins { get; }
+
+    public SimulatedLeases Leases { get; }
 
     public SimulatedRooms Rooms { get; }
 

@@ -70,7 +70,7 @@ internal sealed class SimulatedShard : SimulatedPart
     {
         if (message is GossipInput input)
             Node.Cluster.Check(checker => checker.ShardReported(Node, _shard, input));
-        if (message is LeaseInput.ResendLeaseEnds)
+        if (message is RemovalInput.EndsMissed)
             Node.Cluster.Coverage.Add("ends of leases repeated");
         base.Tell(part, message);
     }

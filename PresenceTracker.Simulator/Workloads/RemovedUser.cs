@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Workloads;
 
-/// <summary>A user who signs in with connections and a lease, and is removed or kicked, each time through a random node.</summary>
+/// <summary>A user who signs in with connections and a lease, and is removed, kicked or signed out, each time through a random node.</summary>
 /// <param name="anyNode">Returns a node that takes a call now.</param>
 internal sealed class RemovedUser(SimulatedCluster cluster, string key, Func<SimulatedNode> anyNode, Prng prng)
 {
@@ -11,6 +11,7 @@ internal sealed class RemovedUser(SimulatedCluster cluster, string key, Func<Sim
     private readonly List<(RemovalFilter Filter, RecordedCall Call)> _removals = [];
     private (PresenceId Id, SimulatedNode Node)? _connection;
     private int _connections;
+    private bool _hasSignedOut;
 
     /// <summary>Returns the node that takes a removal now; null for any.</summary>
     public Func<SimulatedNode?> Remover { get; init; } = () => null;
@@ -26,8 +27,12 @@ internal sealed class RemovedUser(SimulatedCluster cluster, string key, Func<Sim
 
         if (prng.Chance(0.5))
             SignIn(anyNode(), isLease: prng.Chance(0.6), CallNext);
-        else
+        else if (prng.Chance(0.7))
             Remove(Remover() ?? anyNode(), CallNext);
+        else if (prng.Chance(0.7))
+            EndLease(Remover() ?? anyNode(), CallNext);
+        else
+            SignOut(Remover() ?? anyNode(), CallNext);
 
         void CallNext()
         {
@@ -63,6 +68,9 @@ internal sealed class RemovedUser(SimulatedCluster cluster, string key, Func<Sim
     /// <summary>Call it once all nodes have reached each other.</summary>
     public void Check()
     {
+        if (_hasSignedOut && cluster.Running.FirstOrDefault(node => !node.Leases.SignedOut.Contains(key)) is { } unaware)
+            throw new CheckFailedException(nameof(RemovedUser), "every node learns of a sign-out", $"{unaware} accepts {key}");
+
         foreach (var (id, tracks) in _tracks.GroupBy(track => track.Id, track => track.Call).Select(calls => (calls.Key, calls)))
         {
             List<RecordedCall> calls =
@@ -86,18 +94,38 @@ internal sealed class RemovedUser(SimulatedCluster cluster, string key, Func<Sim
     private static bool Selects(RemovalFilter filter, PresenceId id) =>
         (filter.Topic ?? id.Topic) == id.Topic && (filter.Owner ?? id.Owner) == id.Owner;
 
+    private void SignOut(SimulatedNode node, Action then) =>
+        node.Call(() => node.Forwarding.Command(new(Topic: null, key, Owner: null), RemovalAction.SignOut, _ =>
+            {
+                _hasSignedOut = true;
+                then();
+            }));
+
+    private void EndLease(SimulatedNode node, Action then)
+    {
+        var id = new PresenceId(prng.Pick(Topics), key, $"lease:{key}");
+        var began = cluster.Events.Elapsed;
+        cluster.Trace.Write(node, $"ends {id}");
+        node.Forwarding.Write([new WriteOperation.EndLease(id)], results =>
+        {
+            var call = new RecordedCall($"{node}: end", began, cluster.Events.Elapsed) { IsListed = false, IsEnd = true };
+            _removals.Add((RemovalFilter.Of(id), call with { HasFailed = results is null }));
+            then();
+        });
+    }
+
     private void Remove(SimulatedNode node, Action then)
     {
         var owner = _connection is var (id, _) && prng.Chance(0.5) ? id.Owner : $"lease:{key}";
         var filter = prng.Pick<RemovalFilter>([new(null, key, null), new(prng.Pick(Topics), key, null), new(null, null, owner)]);
-        var disconnects = prng.Chance(0.5);
+        var action = prng.Chance(0.5) ? RemovalAction.Disconnect : RemovalAction.Remove;
 
         // The call begins when its process runs.
         node.Call(() =>
         {
             var began = cluster.Events.Elapsed;
             cluster.Trace.Write(node, $"removes {filter}");
-            node.Forwarding.Remove(filter, disconnects, outcome =>
+            node.Forwarding.Command(filter, action, outcome =>
             {
                 cluster.Coverage.Add(outcome.Unanswered.Count == 0 ? "removal applied at once" : "removal missed by a node");
                 _removals.Add(

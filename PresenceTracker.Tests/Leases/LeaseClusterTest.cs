@@ -47,6 +47,14 @@ public abstract class LeaseClusterTest : VirtualNodesTest
     /// <summary>Holds the node's timers and frames until the result is disposed, so that it does nothing.</summary>
     private protected IDisposable Pause(Tracker node) => new NodePause(ClockOf(node), node, Nodes.FindAll(other => other != node));
 
+    /// <summary>Ends the node without a message to its peers. What it has sent to a paused node is lost.</summary>
+    private protected async Task KillAsync(Tracker node)
+    {
+        InMemoryTransport.Of(node).LosesFrames = true;
+        Nodes.Remove(node);
+        await Time.RunAsync(node.LeaveAsync());
+    }
+
     /// <summary>Fails if the call takes longer than the limit.</summary>
     private protected async Task<T> WithinAsync<T>(TimeSpan limit, Task<T> call)
     {

@@ -5,8 +5,7 @@ namespace PresenceTracker.Actors;
 
 /// <summary>A ban or an unban for the ban actor, which calls <see cref="Complete"/> or <see cref="Reject"/>.</summary>
 /// <param name="until">When the ban ends, in UTC ticks; 0 for an unban.</param>
-internal sealed class BanCall(NodeRuntime runtime, BanKey key, long until, string reason)
-    : BanRequest(key, until, reason)
+internal sealed class BanCall(NodeRuntime runtime, BanKey key, long until, string reason) : BanRequest(key, until, reason)
 {
     private readonly TaskCompletionSource _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

@@ -57,6 +57,12 @@ internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.
             case RemovalApplied applied:
                 OnApplied(applied);
                 break;
+            case SignOutDue signOut:
+                ThreadPool.UnsafeQueueUserWorkItem(Runtime.Events.RaiseSignedOut, signOut, preferLocal: false);
+                break;
+            case ReauthorizationDue reauthorization:
+                ThreadPool.UnsafeQueueUserWorkItem(Runtime.Events.RaiseReauthorization, reauthorization, preferLocal: false);
+                break;
             case LeaseEffect.RequestCompleted completed:
                 Runtime.Metrics.LeaseForwarded(completed.Outcome);
                 break;

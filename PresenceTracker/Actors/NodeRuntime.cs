@@ -28,6 +28,9 @@ internal sealed class NodeRuntime : INodeContext
     private readonly IActorRef[] _parts = [.. Enumerable.Repeat(ActorRefs.Nobody, (int)Part.Shard0)];
     private ImmutableHashSet<int> _shardsDown = [];
 
+    /// <summary>The length of the log of commands, for this heap.</summary>
+    public static int RecordsMax { get; } = MemoryBudget.Fit(LeaseOptions.DefaultRecordsMax);
+
     public NodeRuntime(
         PresenceSettings settings,
         NodeId startedAs,
@@ -39,7 +42,7 @@ internal sealed class NodeRuntime : INodeContext
         (Settings, StartedAs, SystemClock, Clock) = (settings, startedAs, systemClock, clock ?? systemClock);
         _createdAt = systemClock.GetUtcNow();
         LeaseClock = StartLeaseClock(systemClock);
-        Removals = new RememberedRemovals(LeaseClock.Next());
+        Removals = new RememberedRemovals(LeaseClock.Next(), RecordsMax);
         Lifecycle = new NodeLifecycle(systemClock);
         Ports = new PeerPorts(systemClock);
         PeerWait = new PeerWait(settings.ExpectsPeers);

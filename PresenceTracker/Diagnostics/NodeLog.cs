@@ -259,13 +259,6 @@ internal static partial class NodeLog
     )]
     public static partial void HeldMessagesAbandoned(this ILogger log, int count);
 
-    [LoggerMessage(
-        1069,
-        LogLevel.Warning,
-        "Node {Node} has missed ReauthorizeAsync for {Count} users. It will not receive further requests that it misses."
-    )]
-    public static partial void ReauthorizationBacklogFull(this ILogger log, string node, int count);
-
     [LoggerMessage(1070, LogLevel.Warning, "Cannot form a cluster with node {Node}: {Difference}.")]
     public static partial void PeerSettingDiffers(this ILogger log, string node, string difference);
 

@@ -29,7 +29,7 @@ internal static class NodeRuntimeFactory
             // A real stall must not extend the deadlines of a test's clock.
             Load = hasFakeClock ? ProcessLoad.Unsampled(clock) : ProcessLoad.Shared,
             HasFakeClock = hasFakeClock,
-            LeaseOptions = nodeSetup?.LeaseOptions ?? new(),
+            LeaseOptions = (nodeSetup?.LeaseOptions ?? new()) with { RecordsMax = NodeRuntime.RecordsMax },
             DefaultPort = nodeSetup?.DefaultPort,
             RandomSeed = RandomUInt64(),
         };

@@ -5,17 +5,17 @@ using PresenceTracker.Protocol.Removals;
 
 namespace PresenceTracker.Leases;
 
-/// <summary>Passes callers' removals by key or owner, and their kicks, to <see cref="RemovalsPart"/>. Thread-safe.</summary>
+/// <summary>Passes callers' commands for all nodes to <see cref="RemovalsPart"/>. Thread-safe.</summary>
 internal sealed class RemovalRequests(NodeRuntime runtime)
 {
-    public async Task<RemovalOutcome> RemoveAsync(RemovalFilter filter, bool disconnect, string reason)
+    public async Task<RemovalOutcome> SendAsync(RemovalFilter filter, RemovalAction action, string reason)
     {
         // No presence has such a name, and the peers could not decode it.
         var (topic, key, owner) = filter;
         if (!Fits(topic, WireLimits.TopicBytesMax) || !Fits(key, WireLimits.KeyBytesMax) || !Fits(owner, WireLimits.OwnerBytesMax))
             return RemovalOutcome.None;
 
-        var record = new RemovalCall(filter, disconnect, reason, runtime.LeaseClock.Next());
+        var record = new RemovalCall(filter, action, reason, runtime.LeaseClock.Next());
         return await SendAsync(record).ConfigureAwait(false);
     }
 
@@ -26,6 +26,6 @@ internal sealed class RemovalRequests(NodeRuntime runtime)
         var completed = new TaskCompletionSource<RemovalOutcome?>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var stopRegistration = runtime.WhenTerminated(fault => completed.TrySetException(fault));
         runtime.TellUnlessTerminated(Part.Leases, new RemovalInput.Requested(record, outcome => completed.TrySetResult(outcome)));
-        return await completed.Task.ConfigureAwait(false) ?? throw LeaseForwarding.TooManyPendingRequests(RemovalsPart.RecordsMax);
+        return await completed.Task.ConfigureAwait(false) ?? throw LeaseForwarding.TooManyPendingRequests(runtime.LeaseOptions.RecordsMax);
     }
 }

@@ -1,8 +1,7 @@
 using System.Text;
 using PresenceTracker.Diagnostics;
-using PresenceTracker.Protocol.Tables;
-
 using PresenceTracker.Protocol.Bans;
+using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Storage;
 

@@ -23,8 +23,8 @@ internal sealed class NodeEvents
 
     public event Action<string>? ReauthorizationRequested;
 
-    /// <summary>Raised with the user id and the id of the sign-in that has ended.</summary>
-    public event Action<string, string>? SignedOut;
+    /// <summary>Raised with the user id, the id of the sign-in that has ended, and how long ago it did.</summary>
+    public event Action<string, (string Id, TimeSpan Age)>? SignedOut;
 
     public event Action<Presence>? Refreshed;
 
@@ -57,32 +57,19 @@ internal sealed class NodeEvents
     /// <summary>The log for handler failures; set before any event is raised.</summary>
     public ILogger Log { get; set; } = NullLogger.Instance;
 
-    /// <summary>
-    /// Raises the events for a request to disconnect presences. The id of a real presence names its connection as the owner. Other ids are
-    /// placeholders (see <see cref="UserConnections"/>), which ask to sign out, disconnect or reauthorize the user in their key.
-    /// </summary>
+    /// <summary>Raises the event for each connection that owned one of the presences.</summary>
     public void RemoveConnections(HolderCall call)
     {
-        foreach (var id in call.Ids)
-        {
-            if (UserConnections.SignInIdOf(id) is { } signInId)
-            {
-                Raise(SignedOut, nameof(SignedOut), id.Key, signInId);
-            }
-        }
-
         foreach (var connection in call.Ids.Select(id => id.Owner).Where(Owner.ConnectionOwner.IsId).Distinct())
-        {
             Raise(ConnectionRemoved, nameof(ConnectionRemoved), Owner.ConnectionOwner.Of(connection).ConnectionId, call.Text);
-        }
-
-        foreach (var id in call.Ids.Where(UserConnections.IsReauthorize))
-        {
-            CallEach(ReauthorizationRequested, nameof(ReauthorizationRequested), id.Key, static (handler, userId) => handler(userId));
-        }
     }
 
-    /// <summary>Raises the events for a removal that disconnects, in the same order.</summary>
+    public void RaiseSignedOut(SignOutDue due) => Raise(SignedOut, nameof(SignedOut), due.User, (due.SignInId, due.Age));
+
+    public void RaiseReauthorization(ReauthorizationDue due) =>
+        CallEach(ReauthorizationRequested, nameof(ReauthorizationRequested), due.User, static (handler, userId) => handler(userId));
+
+    /// <summary>Kicks the user first, because a client whose connection closes may reconnect at once.</summary>
     public void RemoveConnections(RemovalApplied applied)
     {
         var reason = applied.Record.Reason;

@@ -235,11 +235,13 @@ internal static class WireGen
     private static readonly Gen<RemovalCall> AnyRemovalCall =
         from id in AnyPresenceId
         from names in Gen.Int[1, 7]
-        from flags in Gen.Bool.Array[2]
+        from action in Gen.Enum<RemovalAction>()
+        from isAwaited in Gen.Bool
         from reason in Text(WireLimits.RemovalTextBytesMax)
         from began in Stamp
         let filter = new RemovalFilter((names & 1) == 0 ? null : id.Topic, (names & 2) == 0 ? null : id.Key, names < 4 ? null : id.Owner)
-        select new RemovalCall(filter, flags[0], reason, began) { IsAwaited = flags[1] };
+        let record = new RemovalCall(filter, action, reason, began) { IsAwaited = isAwaited }
+        select record.EndsPresences ? record : record with { Filter = new RemovalFilter(null, id.Key, null) };
 
     public static readonly Gen<LeaseEnvelope> Leases = Gen.Select(
         Node,

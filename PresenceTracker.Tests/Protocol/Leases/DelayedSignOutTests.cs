@@ -27,8 +27,7 @@ public sealed class DelayedSignOutTests : WebServerTest
         await Task.WhenAll(userIds.Select(userId => sender.Tracker.SignOutAsync(userId, new string('A', 24)))).InTime();
         leases.Resume(null);
 
-        // The receiver handles each original request, and its repetition.
-        await Expect.UntilAsync(() => signOuts.Count(entry => entry.Value >= 2) == Users, "the repeated sign-outs");
+        await Expect.UntilAsync(() => signOuts.Count == Users, "the sign-outs");
         await sender.Tracker.DisconnectAsync("last");
         await Expect.UntilAsync(() => kicked.Contains("last"), "a real kick");
         Assert.Equal(["last"], kicked);

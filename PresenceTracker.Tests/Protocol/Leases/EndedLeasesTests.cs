@@ -19,7 +19,6 @@ public sealed class EndedLeasesTests
         Assert.False(End("carol", seconds: 4));
 
         Assert.Equal([Stamp(2), Stamp(3), Stamp(4), null], Ends("alice", "bob", "carol", "dave"));
-        Assert.Equal(["alice", "bob", "carol"], _ended.Ids(At(4)).Select(id => id.Key));
     }
 
     [Fact]
@@ -31,7 +30,6 @@ public sealed class EndedLeasesTests
         Assert.True(End("dave", seconds: 4));
 
         Assert.Equal([null, Stamp(2), Stamp(3), Stamp(4)], Ends("alice", "bob", "carol", "dave"));
-        Assert.Equal(3, _ended.Ids(At(4)).Count());
     }
 
     [Fact]
@@ -53,7 +51,7 @@ public sealed class EndedLeasesTests
         Assert.Null(EndOf("alice", 1 + KeptFor.TotalSeconds));
 
         End("bob", 2 + KeptFor.TotalSeconds);
-        Assert.Empty(_ended.Ids(At(2 + (2 * KeptFor.TotalSeconds))));
+        Assert.Null(EndOf("bob", 2 + (2 * KeptFor.TotalSeconds)));
         Assert.True(_ended.IsEmpty);
     }
 

@@ -8,12 +8,7 @@ public sealed class LeaseCoreTests
 {
     private const ulong FirstToken = 70;
 
-    private static readonly LeaseOptions Options = new()
-    {
-        OutstandingMax = 2,
-        RepeatedMax = 1,
-        ServingMax = 2,
-    };
+    private static readonly LeaseOptions Options = new() { OutstandingMax = 2, ServingMax = 2 };
     private static readonly NodeId B = Node("b", 1);
     private static readonly NodeId C = Node("c", 1);
     private static readonly ImmutableArray<LeaseCall> Calls = [Renewal("alice"), new LeaseCall.End(Id("bob"))];
@@ -48,16 +43,6 @@ public sealed class LeaseCoreTests
 
         Assert.Equal([new LeaseEffect.RequestCompleted(1, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, FirstToken)));
         Assert.Equal(0, _core.OutstandingCount);
-    }
-
-    [Fact]
-    public void Unanswered_end_is_repeated_with_its_time_and_the_renewal_is_not()
-    {
-        var end = Calls[1] with { NotAfter = Now };
-        var request = RequestSentTo(B, [Calls[0], end]);
-        Now += Options.AnswerWait;
-
-        Assert.Equal<LeaseCall>([end], Request(Feed(new LeaseInput.AnswerOverdue(request.Token))).Calls);
     }
 
     [Fact]
@@ -277,54 +262,6 @@ public sealed class LeaseCoreTests
         Assert.All(messages, message => Assert.InRange(message.Sum(call => call.EncodedBytesMax), 1, options.MessageBytesMax));
         Assert.InRange(messages.Count, 9, 12);
         Assert.Empty(LeaseCore.Split([], options));
-    }
-
-    [Fact]
-    public void End_is_resent_with_its_time_in_one_request()
-    {
-        var ended = new LeaseEnd(Id("alice"), Now);
-        Now += TimeSpan.FromSeconds(10);
-
-        var request = Request(Feed(new LeaseInput.ResendLeaseEnds(B, [ended])));
-
-        Assert.Equal<LeaseCall>([EndAgain(ended.Id, ended.At)], request.Calls);
-        Assert.Empty(Feed(AnswerToResentEnd(request.Token, TrackStatus.Untracked, Now)));
-        Assert.Equal(0, _core.OutstandingCount);
-    }
-
-    [Fact]
-    public void End_is_resent_until_the_holder_answers_or_goes_down()
-    {
-        Feed(new LeaseInput.ResendLeaseEnds(B, [new LeaseEnd(Id("alice"), Now)]));
-        Assert.Single(Feed(new LeaseInput.AnswerOverdue(FirstToken)).OfType<LeaseEffect.SendMessage>());
-        Assert.Empty(Feed(AnswerToResentEnd(FirstToken, TrackStatus.AlreadyTracked, Now)));
-
-        Assert.Empty(Feed(new LeaseInput.PeerGone(B)));
-        Assert.Empty(Feed(new LeaseInput.AnswerOverdue(FirstToken + 1)));
-        Assert.Empty(Feed(new LeaseInput.ResendLeaseEnds(B, [new LeaseEnd(Id("alice"), Now)])));
-        Assert.Equal(0, _core.OutstandingCount);
-    }
-
-    [Fact]
-    public void Ends_over_the_resend_limit_are_counted_and_dropped()
-    {
-        Feed(new LeaseInput.ResendLeaseEnds(B, [new LeaseEnd(Id("carol"), Now)]));
-
-        Assert.Equal(
-            [new LeaseEffect.ReportLeaseEndsDropped(2)],
-            Feed(new LeaseInput.ResendLeaseEnds(C, [new LeaseEnd(Id("alice"), Now), new LeaseEnd(Id("bob"), Now)]))
-        );
-    }
-
-    [Fact]
-    public void Resent_ends_and_caller_requests_have_separate_limits()
-    {
-        Feed(new LeaseInput.ResendLeaseEnds(B, [new LeaseEnd(Id("alice"), Now)]));
-
-        Assert.Contains(Feed(new LeaseInput.Asked(1, C, Calls)), effect => effect is LeaseEffect.SendMessage);
-        Assert.Contains(Feed(new LeaseInput.Asked(2, C, Calls)), effect => effect is LeaseEffect.SendMessage);
-        Assert.Contains(Feed(new LeaseInput.AnswerOverdue(FirstToken)), effect => effect is LeaseEffect.SendMessage);
-        Assert.Equal(3, _core.OutstandingCount);
     }
 
     private static LeaseCall EndAgain(PresenceId id, LeaseStamp at) => new LeaseCall.End(id) { NotAfter = at };

@@ -6,6 +6,8 @@ namespace PresenceTracker.Tests.Protocol.Removals;
 /// <summary>The part of a node whose shards have not started, with one peer that the test plays.</summary>
 public sealed class RemovalsPartTests : IPartContext
 {
+    private const int RecordsMax = 1_000;
+
     private static readonly NodeRecord Peer = new(new NodeId("b:1", new Incarnation(1, 2)), 1, []);
 
     private readonly LeaseClock _clock = new();
@@ -17,7 +19,7 @@ public sealed class RemovalsPartTests : IPartContext
     public RemovalsPartTests()
     {
         _part = new RemovalsPart(
-            new LeaseOptions(),
+            new LeaseOptions { RecordsMax = RecordsMax },
             _directory.Self,
             shardCount: 1,
             _clock,
@@ -35,17 +37,17 @@ public sealed class RemovalsPartTests : IPartContext
         _effects.OfType<LeaseEffect.SendMessage>().Select(send => send.Message).OfType<RemovalRequest>();
 
     [Fact]
-    public void A_returning_peer_gets_the_latest_10000_removals_in_order()
+    public void A_returning_peer_gets_the_latest_removals_in_order()
     {
         Notify(new MembershipEffect.NodeDown(Peer.Node));
-        Kick(RemovalsPart.RecordsMax + 3);
+        Kick(RecordsMax + 3);
 
         Notify(new MembershipEffect.NodeReturned(Peer));
         for (var answered = 0; answered < Sent.Count(); answered++)
             Answer(Sent.Last(), _clock.Next());
 
         var keys = Sent.SelectMany(request => request.Records).Select(record => record.Filter.Key);
-        Assert.Equal(Enumerable.Range(3, RemovalsPart.RecordsMax).Select(number => $"user{number}"), keys);
+        Assert.Equal(Enumerable.Range(3, RecordsMax).Select(number => $"user{number}"), keys);
         Assert.Equal(3, _effects.OfType<LeaseEffect.ReportLeaseEndsDropped>().Count());
     }
 
@@ -66,7 +68,7 @@ public sealed class RemovalsPartTests : IPartContext
     [Fact]
     public void A_removal_is_rejected_rather_than_displace_one_that_a_caller_waits_for()
     {
-        Kick(RemovalsPart.RecordsMax + 1);
+        Kick(RecordsMax + 1);
 
         Assert.Null(Assert.Single(_outcomes));
     }
@@ -105,7 +107,7 @@ public sealed class RemovalsPartTests : IPartContext
         Notify(new MembershipEffect.NodeUp(other));
         if (hasTwoLowerPeers)
             Notify(new MembershipEffect.NodeUp(new NodeRecord(new NodeId("d:1", new Incarnation(1, 4)), 1, [])));
-        var record = new RemovalCall(new RemovalFilter(null, "ann", null), Disconnects: true, "", _clock.Next());
+        var record = new RemovalCall(new RemovalFilter(null, "ann", null), RemovalAction.Disconnect, "", _clock.Next());
         _part.Receive(new LeaseInput.MessageReceived(Peer.Node, new RemovalRequest(1, [record], _clock.Next())), this);
 
         Notify(new MembershipEffect.NodeDown(Peer.Node));
@@ -134,7 +136,7 @@ public sealed class RemovalsPartTests : IPartContext
     {
         for (var number = 0; number < users; number++)
         {
-            var record = new RemovalCall(new RemovalFilter(null, $"user{number}", null), Disconnects: true, "", _clock.Next());
+            var record = new RemovalCall(new RemovalFilter(null, $"user{number}", null), RemovalAction.Disconnect, "", _clock.Next());
             _part.Receive(new RemovalInput.Requested(record, _outcomes.Add), this);
         }
     }

@@ -339,7 +339,7 @@ public sealed class HeldPresenceTests
         core.Advance(TimeSpan.FromMinutes(1));
         core.Write(new WriteOperation.EndLease(id));
 
-        Assert.Equal([third], PushLease(third, term: 2).OfType<ReplicationEffect.ResendLeaseEnds>().Select(repeat => repeat.Holder));
+        Assert.Equal(id, PushLease(third, term: 2).OfType<ReplicationEffect.LogLeaseEnds>().Single().Ends.Single().Id);
     }
 
     /// <summary>Reports a context that the core has reached, so that the node is shown, and appends the resulting diffs.</summary>

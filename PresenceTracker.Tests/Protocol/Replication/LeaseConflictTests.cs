@@ -87,7 +87,7 @@ public sealed class LeaseConflictTests
 
         var effects = _core.Write(new WriteOperation.EndLease(Lease));
 
-        Assert.Equal(Other, Assert.Single(effects.OfType<ReplicationEffect.ResendLeaseEnds>()).Holder);
+        Assert.Equal(Lease, effects.OfType<ReplicationEffect.LogLeaseEnds>().Single().Ends.Single().Id);
     }
 
     [Fact]

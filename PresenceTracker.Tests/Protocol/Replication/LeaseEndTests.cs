@@ -4,8 +4,7 @@ namespace PresenceTracker.Tests.Protocol.Replication;
 
 /// <summary>
 /// Tests the races between a lease's expiry timer and its renewals, and the resending of a lease end to a holder that may have missed it. A
-/// lease's holder is the node that tracks its presence, and an end is an untrack of the lease. An incarnation identifies one run of a
-/// process; a node raises its incarnation to supersede earlier runs at its address.
+/// lease's holder is the node that tracks its presence, and an end is an untrack of the lease.
 /// </summary>
 public sealed class LeaseEndTests
 {
@@ -55,7 +54,7 @@ public sealed class LeaseEndTests
     }
 
     [Fact]
-    public void Lease_end_is_sent_when_a_holder_appears_and_each_time_it_raises_its_incarnation()
+    public void Lease_end_is_logged_when_a_holder_appears()
     {
         var core = WithPeer();
         core.Write(new WriteOperation.EndLease(Lease));
@@ -75,23 +74,12 @@ public sealed class LeaseEndTests
                 PushNumber: 1
             )
         );
-        var (second, third) = (new NodeId(Other.Address, new Incarnation(2, 2)), new NodeId(Other.Address, new Incarnation(3, 2)));
-        var renamed = core.Feed(new MembershipEffect.NodeRenamed(Other, PeerRecord with { Node = second }));
 
-        // No presences have arrived under the second incarnation. That happens if another process briefly used the address.
-        var renamedAgain = core.Feed(new MembershipEffect.NodeRenamed(second, PeerRecord with { Node = third }));
-
-        Assert.Equal([Lease], ResentEnds(listed));
-        Assert.Equal([Lease], ResentEnds(renamed));
-        Assert.Equal([Lease], ResentEnds(renamedAgain));
+        Assert.Equal([Lease], LoggedEnds(listed));
     }
 
-    /// <summary>
-    /// When an external client ends a lease whose holder is partitioned, the other nodes still list the lease. This node then briefly takes
-    /// the lease over, and must still notify the holder afterwards.
-    /// </summary>
     [Fact]
-    public void Lease_end_is_sent_to_a_returning_holder_even_after_a_local_takeover_has_expired()
+    public void Lease_end_is_logged_at_once_if_a_holder_is_down()
     {
         var core = WithPeer();
         core.Feed(
@@ -110,18 +98,15 @@ public sealed class LeaseEndTests
             )
         );
         core.Feed(new MembershipEffect.NodeDown(Other));
-        core.Write(new WriteOperation.EndLease(Lease));
-        var taken = Written(core.Write(new WriteOperation.Track(Lease, "r2", Meta.Empty, TimeSpan.Zero, OrUpdate: true, Second)));
-        core.Write(new WriteOperation.Expire(Lease, taken.Lease!.RenewedAt));
 
-        Assert.Equal([Lease], ResentEnds(core.Feed(new MembershipEffect.NodeReturned(PeerRecord))));
+        Assert.Equal([Lease], LoggedEnds(core.Write(new WriteOperation.EndLease(Lease))));
     }
 
     /// <summary>
     /// This happens if this node pauses and another takes over the new lease. The earlier end does not apply to that presence.
     /// </summary>
     [Fact]
-    public void Lease_end_is_not_sent_to_a_node_that_took_over_a_lease_tracked_after_the_end()
+    public void Lease_end_is_not_logged_for_a_node_that_took_over_a_lease_tracked_after_the_end()
     {
         var core = WithPeer();
         core.Write(new WriteOperation.EndLease(Lease));
@@ -148,7 +133,7 @@ public sealed class LeaseEndTests
             )
         );
 
-        Assert.Empty(ResentEnds(listed));
+        Assert.Empty(LoggedEnds(listed));
     }
 
     [Fact]
@@ -168,6 +153,6 @@ public sealed class LeaseEndTests
     private static WriteResult Written(IEnumerable<ReplicationEffect> effects) =>
         effects.OfType<ReplicationEffect.Written>().Single().Results.Single();
 
-    private static IEnumerable<PresenceId> ResentEnds(IEnumerable<ReplicationEffect> effects) =>
-        effects.OfType<ReplicationEffect.ResendLeaseEnds>().SelectMany(repeat => repeat.Ends).Select(end => end.Id);
+    private static IEnumerable<PresenceId> LoggedEnds(IEnumerable<ReplicationEffect> effects) =>
+        effects.OfType<ReplicationEffect.LogLeaseEnds>().SelectMany(repeat => repeat.Ends).Select(end => end.Id);
 }

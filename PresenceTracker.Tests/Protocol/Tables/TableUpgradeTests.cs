@@ -2,7 +2,7 @@ using System.Reflection;
 
 namespace PresenceTracker.Tests.Protocol.Tables;
 
-/// <summary>Bans in a cluster that mixes current nodes with the real library of the previous release.</summary>
+/// <summary>Bans and commands in a cluster that mixes current nodes with the real library of the previous release.</summary>
 [Trait(Suite.Name, Suite.Slow)]
 public sealed class TableUpgradeTests
 {
@@ -48,6 +48,28 @@ public sealed class TableUpgradeTests
         await Expect.UntilAsync(() => ((IEnumerable<object>)rolledBack.Tracker.Nodes).Count() == 1, "the current node to leave");
         await UntilAsync("during", rolledBack, rolledBack);
         await rolledBack.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task A_reauthorization_reaches_either_release_and_removes_nobody()
+    {
+        using var folder = HostFolder.OfRelease(Releases.Previous);
+        var release = new ReleaseContext(folder).LoadFromAssemblyName(new AssemblyName("PresenceTracker"));
+        await using IAsyncDisposable old = await StartAsync(release, seed: null);
+        dynamic oldTracker = ((dynamic)old).Tracker;
+        await using PresenceNode current = await StartAsync(typeof(Tracker).Assembly, (string)oldTracker.Self.Address);
+        ConcurrentQueue<string> received = [];
+        current.Tracker.ReauthorizationRequested += user => received.Enqueue($"current {user}");
+        var onOld = ((object)oldTracker).GetType().GetEvent("ReauthorizationRequested", BindingFlags.Instance | BindingFlags.NonPublic)!;
+        onOld.GetAddMethod(nonPublic: true)!.Invoke((object)oldTracker, [(Action<string>)(user => received.Enqueue($"old {user}"))]);
+        dynamic owner = release.GetType(typeof(Owner).FullName!)!.GetMethod(nameof(Owner.Connection))!.Invoke(null, ["tab"])!;
+        await oldTracker.TrackAsync(Room, "ann", owner);
+
+        await current.Tracker.ReauthorizeAsync("ann");
+        await oldTracker.ReauthorizeAsync("bob");
+
+        await Expect.UntilAsync(() => received.Distinct().Count() == 4, "both nodes to receive both requests");
+        Assert.True(oldTracker.IsOnline("ann"));
     }
 
     private static Task UntilAsync(string? reason, dynamic one, dynamic other)

@@ -315,10 +315,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
 
         await web.StopAsync();
 
-        await Expect.UntilAsync(
-            () => game.Tracker.Nodes.Count == 1,
-            "the web server to leave"
-        );
+        await Expect.UntilAsync(() => game.Tracker.Nodes.Count == 1, "the web server to leave");
         await using var next = await HubApp.StartInMemoryAsync($"presence.seeds = [\"{game.Tracker.Self.Address}\"]");
         Assert.Contains("spam", await RefusalAsync(next, Room, "ann"), StringComparison.Ordinal);
     }
