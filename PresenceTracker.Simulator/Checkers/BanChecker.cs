@@ -1,8 +1,8 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// Checks that after the recovery deadline, every node has the moderator's latest decision for each key and topic. A decision may be lost only
-/// if every node that had it has stopped. Even with wrong wall clocks, a decision must win over those that its node had seen.
+/// Checks that after the recovery deadline, every node has the moderator's latest decision for each key and topic. A decision may be lost
+/// only if every node that had it has stopped. Even with wrong wall clocks, a decision must win over those that its node had seen.
 /// </summary>
 internal sealed class BanChecker(RecoveryDeadline deadline) : Checker
 {

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Workloads;
 
-/// <summary>A user who signs in with connections and a lease, and is removed, kicked or signed out, each time through a random node.</summary>
+/// <summary>A user who signs in with connections and a lease, and is removed, kicked or signed out through random nodes.</summary>
 /// <param name="anyNode">Returns a node that takes a call now.</param>
 internal sealed class RemovedUser(SimulatedCluster cluster, string key, Func<SimulatedNode> anyNode, Prng prng)
 {

@@ -1,7 +1,7 @@
 using PresenceTracker.Protocol.Bans;
 using PresenceTracker.Transport;
 
-namespace PresenceTracker.Tests;
+namespace PresenceTracker.Tests.Support;
 
 internal static class BanRows
 {
