@@ -63,7 +63,7 @@ public static class RoomsSignalRServerBuilderExtensions
         if (TryAdd<THub, TMeta, HubRoomOptions<TMeta, TState>>(builder, configure) is not { } options)
             return builder;
 
-        // Every property that was ever written keeps a stamp, so a dictionary would grow without a bound.
+        // A release keeps the properties that it does not know, so a state needs a fixed set of them.
         options
             .Validate(
                 _ => !typeof(TState).IsAssignableTo(typeof(IEnumerable)),
@@ -72,19 +72,21 @@ public static class RoomsSignalRServerBuilderExtensions
             .Validate(
                 rooms => rooms.IdleTimeout >= RoomValue.IdleTimeoutMin && rooms.IdleTimeout <= RoomValue.IdleTimeoutMax,
                 $"The IdleTimeout of the rooms of {typeof(THub).Name} is invalid. Expected a duration between 1 second and 30 days."
+            )
+            .Validate(
+                rooms => (rooms.DueAt is null) == (rooms.OnDue is null),
+                $"The rooms of {typeof(THub).Name} have only one of DueAt and OnDue. Set both: the time, and the callback for that time."
             );
         builder.Services.AddSingleton<HubRooms<TMeta>>(services => services.GetRequiredService<HubRooms<TMeta, TState>>());
         builder.Services.AddSingleton(services =>
         {
-            var (serializer, log) = (
-                new RoomSerializer<TState>(services.GetRequiredService<Tracker>(), "state"),
-                CreateLog<THub, TMeta>(services)
-            );
-            var states = new RoomStateReader<TState>(serializer, log);
-            var kind = services.GetRequiredService<IOptions<HubRoomOptions<TMeta, TState>>>().Value.ToKind(states);
+            var log = CreateLog<THub, TMeta>(services);
+            var states = new RoomStateSerializer<TState>(services.GetRequiredService<Tracker>(), log);
+            var kind = services.GetRequiredService<IOptions<HubRoomOptions<TMeta, TState>>>().Value.ToKind(states, log);
             var registry = CreateRegistry<THub, TMeta>(services, kind, log);
-            return new HubRooms<TMeta, TState>(services.GetRequiredService<HubPresence>(), registry, serializer, states);
+            return new HubRooms<TMeta, TState>(services.GetRequiredService<HubPresence>(), registry, states);
         });
+        builder.Services.AddHostedService<RoomScheduler<TMeta, TState>>();
         return builder;
     }
 
@@ -115,6 +117,10 @@ public static class RoomsSignalRServerBuilderExtensions
             .Validate<IEnumerable<RoomHub>>(
                 (rooms, all) => string.IsNullOrEmpty(rooms.TopicPrefix) || hub.TryClaim(rooms.TopicPrefix, all),
                 $"The TopicPrefix of {call} overlaps with that of another hub. Give each hub its own, such as 'chat:' and 'game:'."
+            )
+            .Validate(
+                rooms => !(rooms.LeaveGrace < TimeSpan.Zero || rooms.LeaveGrace > WireLimits.LeaveGraceMax),
+                $"The LeaveGrace of {call} is invalid. Expected a duration between zero and one day."
             )
             .ValidateOnStart();
         builder.Services.AddSingleton(hub);

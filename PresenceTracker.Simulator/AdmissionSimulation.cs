@@ -2,8 +2,8 @@ namespace PresenceTracker.Simulator;
 
 /// <summary>
 /// A run in which callers on random nodes race for the seats of rooms. While the nodes reach each other, exactly as many must be admitted
-/// as there are seats, also after a leave and after a partition. Of members who race for a new name, exactly one must get it. A silent node
-/// may delay one entry, by a second at most.
+/// as there are seats, also after a leave, after a partition, and while a node is paused. Of members who race for a new name, exactly one
+/// must get it. A silent node may delay one entry, by a second at most.
 /// </summary>
 internal sealed class AdmissionSimulation
 {
@@ -25,6 +25,7 @@ internal sealed class AdmissionSimulation
         var options = SwarmOptions.Default(seed, nodes: _prng.Between(2, 5), shards: _prng.Between(1, 2));
         options = options with
         {
+            HasRooms = true,
             Duplication = _prng.Pick<double>([0, 0.2]),
             DelayMean = TimeSpan.FromMilliseconds(_prng.Pick<double>([0.3, 5])),
             Replication = options.Replication with
@@ -57,18 +58,20 @@ internal sealed class AdmissionSimulation
             _cluster.Events.RunUntil(() => nodes.TrueForAll(node => node.IsReady), Seconds(30), "all nodes are ready");
             _cluster.Events.Advance(Seconds(5));
             for (var round = 0; round < 8; round++)
-                Race();
+                Race(pausesNode: false);
 
             Isolate(nodes[0], nodes[1..]);
             for (var round = 0; round < 4; round++)
-                Race();
+                Race(pausesNode: false);
+            for (var round = 0; round < 4; round++)
+                Race(pausesNode: true);
             RaceForName();
         });
         var nodeTime = _cluster.Events.Elapsed * _cluster.Options.Nodes;
         return RunReport.Of(_cluster, failure?.In($"admission at {_cluster.Events.Now}"), nodeTime);
     }
 
-    private void Race()
+    private void Race(bool pausesNode)
     {
         var (room, seats, callers) = (NewName("room"), _prng.Between(1, 3), _prng.Between(4, 8));
         List<Newcomer> newcomers = [];
@@ -76,6 +79,8 @@ internal sealed class AdmissionSimulation
         for (var caller = 0; caller < callers; caller++)
             _cluster.Events.After(spread * _prng.NextDouble(), () => newcomers.Add(Enter(AnyNode(), room, seats, DrawRuleTime())));
         _cluster.Events.Advance(spread);
+        if (pausesNode)
+            PauseSoon(_prng.Pick(newcomers).Node);
         RunUntilReturned(newcomers);
         var admitted = newcomers.FindAll(newcomer => newcomer.IsAdmitted == true);
         Require(
@@ -90,6 +95,16 @@ internal sealed class AdmissionSimulation
         Require(next[0].IsAdmitted == true, "a seat is free once its member has left", $"{next[0].Node} kept {room} full");
     }
 
+    // The pause hits any phase of an entry, and ends before the node is marked down.
+    private void PauseSoon(SimulatedNode node)
+    {
+        _cluster.Events.Advance(_cluster.Options.DelayMean * _prng.Between(0.0, 20));
+        node.Pause();
+        _cluster.Events.Advance(Seconds(2.5));
+        node.Resume();
+        _cluster.Events.Advance(Seconds(3));
+    }
+
     private void RaceForName()
     {
         var (room, name) = (NewName("room"), Meta.TryParse("""{"name":"Ann"}""", out _));
@@ -99,7 +114,7 @@ internal sealed class AdmissionSimulation
         {
             Name = name,
         });
-        renames.ForEach(rename => rename.Node.Tell(Part.Admission, rename));
+        renames.ForEach(rename => rename.Node.Tell(Part.Rooms, rename));
         RunUntilReturned(renames);
         var admitted = renames.Count(rename => rename.IsAdmitted == true);
         Require(admitted == 1, "a race for a name has one winner", $"{admitted} of {renames.Count} members of {room} got the name");
@@ -131,7 +146,7 @@ internal sealed class AdmissionSimulation
     private Newcomer Enter(SimulatedNode node, string room, int seats, TimeSpan ruleTime)
     {
         var newcomer = new Newcomer(node, room, NewName("user"), seats, ruleTime);
-        node.Tell(Part.Admission, newcomer);
+        node.Tell(Part.Rooms, newcomer);
         return newcomer;
     }
 

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Simulator;
 
 /// <summary>
-/// A run in which random nodes write and close rooms through a fault. All nodes must then have one state, which
-/// <see cref="RoomStateRule"/> allows. A room must stay for its idle timeout after its last member, and then leave nothing behind.
-/// Nodes that start together must have all rooms when they are ready, and a closed room must open again on any node.
+/// A run in which random nodes write and close rooms through a fault, such as a partition. All nodes must then have one state, which one
+/// call has written as a whole, and which no close has seen. A room must stay for its idle timeout after its last member, and then leave
+/// nothing behind. Nodes that start together must have all rooms when they are ready, and a closed room must open again on any node.
 /// </summary>
 internal sealed class RoomStateSimulation
 {
@@ -21,7 +21,7 @@ internal sealed class RoomStateSimulation
     private readonly Prng _prng;
     private readonly RoomFault _fault;
     private readonly SimulatedCluster _cluster;
-    private readonly List<RoomChange> _changes = [];
+    private readonly List<RoomOperation> _calls = [];
     private SimulatedNode _home = null!;
     private SimulatedNode? _isolated;
     private bool _isWriting = true;
@@ -72,8 +72,7 @@ internal sealed class RoomStateSimulation
             _cluster.Events.RunUntil(() => nodes.TrueForAll(node => node.Rooms.IsLoaded), Seconds(60), "all nodes are ready");
             _cluster.Events.Advance(Seconds(10));
             Enter(nodes[0]);
-            foreach (var field in RoomChange.FieldNames)
-                Call(RoomChange.Set(_prng.Pick(nodes), "quiet", IdleTimeout, field, _changes.Count + 1));
+            Call(_prng.Pick(nodes), "quiet", RoomOperationKind.Create);
 
             WriteUntilStopped();
             _cluster.Events.Advance(Seconds(3));
@@ -109,21 +108,15 @@ internal sealed class RoomStateSimulation
         var callable = _cluster.Running.Where(node => node.Rooms.IsLoaded && !node.IsPaused && node != _isolated).ToList();
         var room = _prng.Chance(0.5) ? "busy" : Closing;
         foreach (var node in _prng.Pick(callable, Math.Min(callable.Count, _prng.Between(1, 2))))
-        {
-            Call(
-                room == Closing && _prng.Chance(0.2)
-                    ? RoomChange.Close(node, room, IdleTimeout)
-                    : RoomChange.Set(node, room, IdleTimeout, _prng.Pick(RoomChange.FieldNames), _changes.Count + 1)
-            );
-        }
+            Call(node, room, room == Closing && _prng.Chance(0.2) ? RoomOperationKind.Close : RoomOperationKind.Update);
 
         _cluster.Events.After(_prng.Exponential(Seconds(0.3)), WriteUntilStopped);
     }
 
-    private void Call(RoomChange change)
+    private void Call(SimulatedNode node, string room, RoomOperationKind kind, TimeSpan? idleTimeout = null)
     {
-        _changes.Add(change);
-        change.Node.Tell(Part.RoomStates, change);
+        _calls.Add(new(node, room, kind, _calls.Count, functionTime: TimeSpan.Zero, idleTimeout ?? IdleTimeout));
+        _calls[^1].Start();
     }
 
     private void Inject(List<SimulatedNode> nodes)
@@ -164,7 +157,7 @@ internal sealed class RoomStateSimulation
         _cluster.Events.Advance(Seconds(_prng.Between(0.0, 3)));
         var successor = _cluster.StartNode(node.Slot);
         _cluster.Events.RunUntil(() => successor.Rooms.IsLoaded, Seconds(60), "the new node is ready");
-        Require(successor.Rooms["quiet"].HasEnded ? $"{successor} is ready without the room" : null, "a ready node has the states");
+        Require(!successor.Rooms["quiet"].IsOpen ? $"{successor} is ready without the room" : null, "a ready node has the states");
         _cluster.Events.Advance(Seconds(3));
     }
 
@@ -173,19 +166,24 @@ internal sealed class RoomStateSimulation
         foreach (var room in Rooms)
         {
             var value = _home.Rooms[room];
-            var other = _cluster.Running.FirstOrDefault(node => !node.Rooms[room].Fields.SequenceEqual(value.Fields));
+            var other = _cluster.Running.FirstOrDefault(node => !node.Rooms[room].HasSameState(value));
             Require(other is null ? null : $"{room} is {value} on {_home}, and {other.Rooms[room]} on {other}", "the nodes converge");
 
-            // A closed room's tombstone may have been removed by now, and with it the stamp that the rule needs.
-            var closedAt = _home.Rooms.LastClosedAt(room);
-            var violation = RoomStateRule.FindViolation(
-                _changes.FindAll(change => change.Room == room),
-                value with
-                {
-                    ClosedAt = closedAt,
-                }
-            );
-            Require(violation is null ? null : $"{room}: {violation}", "no write is lost or undone");
+            var calls = _calls.FindAll(call => call.Room == room);
+            if (RoomContent.LogOf(value) is not { } log)
+            {
+                Require(room == Closing ? null : $"{room} has ended", "a room with a member stays open");
+                continue;
+            }
+
+            var isWhole = calls.SelectMany(call => call.Steps).Any(step => step.After.Log == log);
+            Require(isWhole ? null : $"{room} is {log}", "one side's state wins as a whole");
+
+            // The first entry of a log identifies the opening.
+            var opening = log[..(log.IndexOf(']', StringComparison.Ordinal) + 1)];
+            var closes = calls.Where(call => call is { Kind: RoomOperationKind.Close, IsApplied: true });
+            var undone = closes.FirstOrDefault(close => close.Steps[^1].Before.Log?.StartsWith(opening, StringComparison.Ordinal) == true);
+            Require(undone is null ? null : $"{room} is {log} after {undone}", "a closed room stays closed");
         }
     }
 
@@ -193,7 +191,7 @@ internal sealed class RoomStateSimulation
     {
         Write(room => new WriteOperation.Untrack(MemberOf(room), RemovalCause.Untracked));
         _cluster.Events.Advance(IdleTimeout - Seconds(1));
-        var early = _cluster.Running.FirstOrDefault(node => node.Rooms["quiet"].HasEnded);
+        var early = _cluster.Running.FirstOrDefault(node => !node.Rooms["quiet"].IsOpen);
         Require(early is null ? null : $"{early} has ended it", "an empty room stays for its idle timeout");
         _cluster.Events.Advance(3 * IdleTimeout);
         var late = _cluster.Running.FirstOrDefault(node => node.Rooms.Bytes != 0);
@@ -205,27 +203,28 @@ internal sealed class RoomStateSimulation
     {
         var restarted = _cluster.Running.Where(node => node != _home).ToList();
         _cluster.SetWallClock(restarted[0].Slot, Seconds(_prng.Pick<double>([0, 7200])));
-        Call(RoomChange.Close(restarted[0], Closing, IdleTimeout));
+        Call(restarted[0], Closing, RoomOperationKind.Close);
         _cluster.Events.Advance(Seconds(3));
         restarted.ForEach(node => node.End("crash"));
         _cluster.Events.Advance(Seconds(3));
         var opened = Enumerable.Range(0, _prng.Pick<int>([3, 60, 450])).Select(number => $"opened:{number}").ToList();
-        opened.ForEach(room => Call(RoomChange.Open(_home, room, 10 * IdleTimeout)));
+        opened.ForEach(room => Call(_home, room, RoomOperationKind.Create, 10 * IdleTimeout));
+        _cluster.Events.RunUntil(() => opened.TrueForAll(room => _home.Rooms[room].IsOpen), Seconds(5), "the rooms are open");
         restarted = restarted.ConvertAll(node => _cluster.StartNode(node.Slot));
         _cluster.Events.RunUntil(() => restarted.TrueForAll(node => node.Rooms.IsLoaded), Seconds(90), "the new nodes are ready");
         var early = restarted.Find(node => opened.Except(node.Rooms.LoadedRooms).Any());
         Require(early is null ? null : $"{early} had {early.Rooms.LoadedRooms.Length} of {opened.Count}", "a ready node has the states");
 
         _cluster.Events.RunUntil(() => _home.Rooms[Closing] == RoomValue.None, 3 * IdleTimeout, "the tombstone is removed");
-        Call(RoomChange.Open(_home, Closing, IdleTimeout));
+        Call(_home, Closing, RoomOperationKind.Create);
         _cluster.Events.Advance(Seconds(3));
-        var ended = _cluster.Running.FirstOrDefault(node => node.Rooms[Closing].HasEnded);
+        var ended = _cluster.Running.FirstOrDefault(node => !node.Rooms[Closing].IsOpen);
         Require(ended is null ? null : $"{ended} has {ended.Rooms[Closing]}", "a closed room opens again");
     }
 
     private static void Require(string? violation, string rule)
     {
         if (violation is not null)
-            throw new CheckFailedException(nameof(RoomStateRule), rule, violation);
+            throw new CheckFailedException(nameof(RoomStateSimulation), rule, violation);
     }
 }

@@ -67,6 +67,8 @@ internal sealed class Simulation
             Include(StartupSimulation.Run(seed, isTraced, trace));
         if (report.HasPassed && seed % RoomStateSimulation.SeedInterval == 0)
             Include(RoomStateSimulation.Run(seed, isTraced, trace));
+        if (report.HasPassed && seed % RoomOrderSimulation.SeedInterval == 0)
+            Include(RoomOrderSimulation.Run(seed, isTraced, trace));
         if (report.HasPassed && seed % AdmissionSimulation.SeedInterval == 0)
             Include(AdmissionSimulation.Run(seed, isTraced, trace));
         return report;

@@ -1,6 +1,7 @@
 using System.Text;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Removals;
+using PresenceTracker.Protocol.Time;
 
 namespace PresenceTracker;
 
@@ -178,18 +179,22 @@ public sealed partial class Tracker
 
     /// <summary>Ends the matching presences on all nodes. The token ends only the caller's wait.</summary>
     /// <param name="disconnect">Whether their connections close. With only a key as the filter, all of that user's connections do.</param>
+    /// <param name="began">From <see cref="NextRemovalStamp"/>, to end only what began before that; null for now.</param>
     internal async Task<RemovalOutcome> RemoveMatchingAsync(
         RemovalFilter filter,
         string reason,
         bool disconnect,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        LeaseStamp? began = null
     )
     {
         cancellationToken.ThrowIfCancellationRequested();
         CheckReason(reason);
         var action = disconnect ? RemovalAction.Disconnect : RemovalAction.Remove;
-        return await _removals.SendAsync(filter, action, reason).WaitAsync(cancellationToken).ConfigureAwait(false);
+        return await _removals.SendAsync(filter, action, reason, began).WaitAsync(cancellationToken).ConfigureAwait(false);
     }
+
+    internal LeaseStamp NextRemovalStamp() => _runtime.LeaseClock.Next();
 
     private static async Task<HoldersResult> ResultOfAsync(Task<RemovalOutcome> removal)
     {
@@ -197,7 +202,7 @@ public sealed partial class Tracker
         return new HoldersResult(count, unanswered);
     }
 
-    private static void CheckReason(string reason)
+    internal static void CheckReason(string reason)
     {
         ArgumentNullException.ThrowIfNull(reason);
         if (Encoding.UTF8.GetByteCount(reason) is > WireLimits.RemovalTextBytesMax and var bytes)

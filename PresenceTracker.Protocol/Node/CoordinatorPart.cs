@@ -62,7 +62,7 @@ internal sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
             case GossipEffect.BecameSynced:
                 context.Tell(Part.Bans, message);
                 context.Tell(Part.LastSeen, message);
-                context.Tell(Part.RoomStates, message);
+                context.Tell(Part.Rooms, message);
                 context.Execute(message);
                 break;
             case MembershipEffect.StopNode or CoordinatorMessage.LeaveSent:
@@ -99,6 +99,7 @@ internal sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
 
         context.Tell(Part.Heartbeat, new GossipInput.Stalled(stalled.Delay));
         context.Tell(Part.Delivery, stalled);
+        context.Tell(Part.Rooms, stalled);
         context.Tell(Part.Owners, new OwnerMessage.Stalled(stalled.Delay));
         foreach (var shard in _shards)
             context.Tell(Part.Shard0 + shard.Shard, new ReplicationInput.Stalled(stalled.Delay));
@@ -111,7 +112,7 @@ internal sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         context.Tell(Part.Delivery, effect);
         context.Tell(Part.Bans, effect);
         context.Tell(Part.LastSeen, effect);
-        context.Tell(Part.RoomStates, effect);
+        context.Tell(Part.Rooms, effect);
         if (effect is MembershipEffect.IdentityConfirmed confirmed)
             Start(confirmed.Self, context);
 

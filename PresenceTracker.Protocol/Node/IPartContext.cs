@@ -64,11 +64,8 @@ internal enum Part
     /// <summary>Ends the sessions that newer logins have replaced.</summary>
     Logins,
 
-    /// <summary>Holds the states of the cluster's rooms.</summary>
-    RoomStates,
-
-    /// <summary>Orders the newcomers of the rooms that have an admission rule.</summary>
-    Admission,
+    /// <summary>Holds the cluster's rooms, and orders the decisions about them.</summary>
+    Rooms,
 
     Shard0,
 }

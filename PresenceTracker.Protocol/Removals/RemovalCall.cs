@@ -24,9 +24,6 @@ internal sealed record RemovalCall(RemovalFilter Filter, RemovalAction Action, s
     /// <summary>The user whose other connections close too, including those without a presence.</summary>
     public string? KickedUser => Disconnects && Filter is { Topic: null, Owner: null } ? Filter.Key : null;
 
-    /// <summary>The topic of the room that is being closed. No other removal names only a topic.</summary>
-    public string? ClosedRoom => Filter is { Key: null, Owner: null } ? Filter.Topic : null;
-
     public int EncodedBytesMax =>
         EncodedOverheadBytes + BytesOf(Filter.Topic) + BytesOf(Filter.Key) + BytesOf(Filter.Owner) + BytesOf(Reason);
 

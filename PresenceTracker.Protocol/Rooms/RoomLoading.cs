@@ -20,7 +20,7 @@ internal sealed class RoomLoading(TableSync<string, RoomValue> sync)
     private bool _hasReceivedRows;
     private bool _isLoaded;
 
-    /// <summary>Sees each message of <see cref="RoomStatesPart"/>, after that class has handled it.</summary>
+    /// <summary>Sees each message of <see cref="RoomsPart"/>, after that class has handled it.</summary>
     public void Observe(object message, IPartContext context)
     {
         if (_isLoaded)

@@ -3,29 +3,78 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.Rooms;
 
 /// <summary>
-/// The replicated state of one room: a map of last-writer-wins registers (Shapiro et al., "A comprehensive study of CRDTs", 2011, §3.2.1).
-/// A value without fields is the tombstone of a room that has ended.
+/// What the cluster has decided about one room: a last-writer-wins register (Shapiro et al., "A comprehensive study of CRDTs", 2011,
+/// §3.2.1). Its writes have one order, except in a partition. After that, the value of one side wins as a whole.
 /// </summary>
 /// <remarks>
-/// Deviation: a tombstone drops the fields, so merging is not associative. If a room ends on one node while another writes it, the order
-/// of the merges decides whether the ended fields stay. Nodes still converge, because they forward every value that a merge has changed.
+/// Deviation: a tombstone drops the state, so merging is not associative. Nodes still converge, because they forward every value that a
+/// merge has changed. All stamps are from <see cref="NextStamp"/>, or 0.
 /// </remarks>
-/// <param name="ClosedAt">The stamp of the latest close, or 0. No field with this stamp or an earlier one exists.</param>
-/// <param name="ActiveAt">The stamp of the latest write, close or renewal. A tombstone ends only the activity that it has seen.</param>
-/// <param name="IdleTimeout">How long the room stays without members and writes.</param>
-/// <param name="Fields">Ordered by name.</param>
-internal sealed record RoomValue(long ClosedAt, long ActiveAt, TimeSpan IdleTimeout, ImmutableArray<RoomField> Fields)
+internal sealed record RoomValue
 {
+    public const int StateBytesMax = 32 * 1024;
+
+    public const int WritersMax = 16;
+
+    public const int SeatsBytesMax = 16 * 1024;
+
     public static readonly TimeSpan IdleTimeoutMin = TimeSpan.FromSeconds(1);
 
     public static readonly TimeSpan IdleTimeoutMax = TimeSpan.FromDays(30);
 
+    // An upper bound of a row's tags, lengths, stamps and duties on the wire.
+    private const int OverheadBytes = 112;
+
     /// <summary>The value of a room that was never written.</summary>
-    public static RoomValue None { get; } = new(0, 0, TimeSpan.Zero, []);
+    public static RoomValue None { get; } = new();
 
-    public bool HasEnded => Fields.IsEmpty;
+    /// <summary>Null unless the room is open.</summary>
+    public Meta? State { get; init; }
 
-    public int EncodedBytes => RoomField.OverheadBytes + Fields.Sum(each => each.EncodedBytes);
+    /// <summary>The stamp of the write that opened the room. A later close ends the state, whenever that was written.</summary>
+    public long OpenedAt { get; init; }
+
+    public long WrittenAt { get; init; }
+
+    public long ClosedAt { get; init; }
+
+    /// <summary>The stamp of the latest write or renewal.</summary>
+    public long ActiveAt { get; init; }
+
+    /// <summary>The <see cref="ActiveAt"/> at which a node has ended the room as idle. Any later activity undoes that.</summary>
+    public long ExpiredAt { get; init; }
+
+    /// <summary>How long the room stays without members and writes.</summary>
+    public TimeSpan IdleTimeout { get; init; }
+
+    /// <summary>The last write of each recent writer that led to this value, oldest first. Empty in a row from a node of 0.14.</summary>
+    public ImmutableArray<RoomWriter> Writers { get; init; } = [];
+
+    /// <summary>The newcomers whose nodes may not have published them yet, oldest first.</summary>
+    public ImmutableArray<RoomSeat> Seats { get; init; } = [];
+
+    public RoomDuties Duties { get; init; }
+
+    public bool IsOpen => State is not null;
+
+    public int SeatsBytes => Seats.Sum(seat => seat.Member.EncodedBytes);
+
+    public int EncodedBytes => OverheadBytes + (State?.Utf8.Length ?? 0) + (Writers.Length * RoomWriter.EncodedBytes) + SeatsBytes;
+
+    /// <summary>The process id of the node that wrote last; 0 if it is unknown.</summary>
+    public ulong LastWriter => Writers.IsEmpty ? 0 : Writers[^1].Process;
+
+    private ReadOnlySpan<byte> StateJson => State is null ? [] : State.Utf8.Span;
+
+    public static RoomValue Merge(RoomValue one, RoomValue other)
+    {
+        var closedAt = Math.Max(one.ClosedAt, other.ClosedAt);
+        var expiredAt = Math.Max(one.ExpiredAt, other.ExpiredAt);
+        var first = one.After(closedAt, expiredAt);
+        var second = other.After(closedAt, expiredAt);
+        var winner = CompareWrites(first, second) >= 0 ? first : second;
+        return winner with { ActiveAt = Math.Max(one.ActiveAt, other.ActiveAt) };
+    }
 
     /// <summary>
     /// A hybrid logical clock (Kulkarni et al., 2014) in UTC ticks. Deviation: each room has its own, so a node with a wrong clock affects
@@ -33,51 +82,61 @@ internal sealed record RoomValue(long ClosedAt, long ActiveAt, TimeSpan IdleTime
     /// </summary>
     public long NextStamp(long utcNow) => Math.Min(Math.Max(utcNow, ActiveAt + 1), UtcTicks.Max);
 
-    public static RoomValue Merge(RoomValue one, RoomValue other)
-    {
-        var order = (one.ActiveAt, one.HasEnded, one.IdleTimeout).CompareTo((other.ActiveAt, other.HasEnded, other.IdleTimeout));
-        var later = order >= 0 ? one : other;
-        var closedAt = Math.Max(one.ClosedAt, other.ClosedAt);
-        return later with { ClosedAt = closedAt, Fields = later.HasEnded ? [] : MergeFields(SinceClose(one), SinceClose(other)) };
+    /// <summary>Returns the value without anything that ends with the room.</summary>
+    public RoomValue Ended() => this with { State = null, OpenedAt = 0, Seats = [], Duties = default };
 
-        ImmutableArray<RoomField> SinceClose(RoomValue value) => value.Fields.RemoveAll(each => each.Stamp <= closedAt);
+    /// <summary>Returns the value as the result of that write.</summary>
+    public RoomValue WrittenBy(RoomWriter writer)
+    {
+        var others = Writers.RemoveAll(earlier => earlier.Process == writer.Process);
+        return this with { WrittenAt = writer.Stamp, ActiveAt = writer.Stamp, Writers = [.. others.TakeLast(WritersMax - 1), writer] };
     }
 
-    public bool HasSameFields(RoomValue other) => Fields == other.Fields || Fields.AsSpan().SequenceEqual(other.Fields.AsSpan());
+    /// <summary>Whether that write, which must be the latest of its node, has led to this value.</summary>
+    /// <returns>Null if so many nodes have written since that it is no longer known.</returns>
+    public bool? Includes(RoomWriter write)
+    {
+        if (Writers.Contains(write))
+            return true;
+
+        var mayBeForgotten = Writers.Length == WritersMax && Writers[0].Stamp > write.Stamp;
+        return mayBeForgotten ? null : false;
+    }
+
+    public bool HasSameState(RoomValue other) => State == other.State || StateJson.SequenceEqual(other.StateJson);
 
     public bool Equals(RoomValue? other) =>
         other is not null
-        && (ClosedAt, ActiveAt, IdleTimeout) == (other.ClosedAt, other.ActiveAt, other.IdleTimeout)
-        && HasSameFields(other);
+        && (ClosedAt, ActiveAt, ExpiredAt) == (other.ClosedAt, other.ActiveAt, other.ExpiredAt)
+        && CompareWrites(this, other) == 0;
 
     public override int GetHashCode() => ActiveAt.GetHashCode();
 
-    public override string ToString() => $"closed {ClosedAt}, active {ActiveAt}: {string.Join(' ', Fields)}";
+    public override string ToString() => $"{State} written {WrittenAt}, closed {ClosedAt}, active {ActiveAt}, {Seats.Length} seats";
 
-    private static ImmutableArray<RoomField> MergeFields(ImmutableArray<RoomField> one, ImmutableArray<RoomField> other)
+    // A writer and a stamp identify a write. The rest orders the rows of 0.14, which name no writer, in the same way on all nodes.
+    private static int CompareWrites(RoomValue one, RoomValue other)
     {
-        var merged = new List<RoomField>(Math.Max(one.Length, other.Length));
-        for (var (i, j) = (0, 0); i < one.Length || j < other.Length; )
-        {
-            var order =
-                i == one.Length ? 1
-                : j == other.Length ? -1
-                : string.CompareOrdinal(one[i].Name, other[j].Name);
-            merged.Add(
-                order < 0 ? one[i++]
-                : order > 0 ? other[j++]
-                : RoomField.Merge(one[i++], other[j++])
-            );
-        }
+        var byWrite = (one.IsOpen, one.WrittenAt, one.LastWriter).CompareTo((other.IsOpen, other.WrittenAt, other.LastWriter));
+        if (byWrite != 0)
+            return byWrite;
 
-        // A row must fit into a message. Each write is within the limit of a meta, so only a dozen concurrent ones can exceed that.
-        for (var bytes = merged.Sum(each => each.EncodedBytes); bytes > PageLimits.BytesMax; )
-        {
-            var oldest = merged.MinBy(each => each.Stamp);
-            merged.Remove(oldest);
-            bytes -= oldest.EncodedBytes;
-        }
+        var byOpening = (one.OpenedAt, one.IdleTimeout).CompareTo((other.OpenedAt, other.IdleTimeout));
+        return byOpening != 0 ? byOpening : one.StateJson.SequenceCompareTo(other.StateJson);
+    }
 
-        return [.. merged];
+    private RoomValue After(long closedAt, long expiredAt)
+    {
+        var hasEnded = IsOpen && (OpenedAt <= closedAt || ActiveAt <= expiredAt);
+        return (hasEnded ? Ended() : this) with { ClosedAt = closedAt, ExpiredAt = expiredAt };
     }
 }
+
+/// <summary>Identifies a write of a room.</summary>
+internal readonly record struct RoomWriter(ulong Process, long Stamp)
+{
+    public const int EncodedBytes = 24;
+}
+
+/// <summary>A newcomer that the node with this process id has admitted.</summary>
+internal sealed record RoomSeat(ulong Process, RoomPresence Member);

@@ -15,7 +15,11 @@ internal abstract record TableMessage
 
     public sealed record LastSeenPage(TablePage<string, LastSeenValue> Page) : TableMessage;
 
-    internal sealed record RoomPage(TablePage<string, RoomValue> Page) : TableMessage;
+    internal sealed record RoomPage(TablePage<string, RoomValue> Page) : TableMessage
+    {
+        /// <summary>Whether the rows must be sent in the form of <see cref="PreviousRelease"/>.</summary>
+        public bool IsForPreviousRelease { get; init; }
+    }
 
     /// <summary>The receiver has merged the page with this number.</summary>
     public sealed record PageAck(ulong Number) : TableMessage;

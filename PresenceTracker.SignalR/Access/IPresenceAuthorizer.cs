@@ -186,6 +186,9 @@ public sealed class PresenceAccess
 /// <param name="User">The user's current claims.</param>
 public sealed record PresenceCaller(string ConnectionId, string? UserId, ClaimsPrincipal? User)
 {
+    /// <summary>The caller's user ID; null if it has none. An empty ID counts as none, as it does in SignalR.</summary>
+    public string? UserId { get; init; } = string.IsNullOrEmpty(UserId) ? null : UserId;
+
     /// <summary>
     /// Whether the check is for a presence that your server tracks for this client, with <c>HubPresence.TrackAsync</c> or
     /// <c>AddPresence&lt;THub&gt;</c>. False for a client's own join, which also lets it read the topic.

@@ -25,6 +25,8 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     private readonly SemaphoreSlim[] _keyLocks = NewLocks();
     private readonly SemaphoreSlim[] _topicLocks = NewLocks();
 
+    public OpenConnections Open => connections;
+
     private bool ClosesOldest => options.ConnectionsPerKeyPolicy == ConnectionsPerKeyPolicy.CloseOldest;
 
     private int? RejectAtConnections => ClosesOldest ? null : options.ConnectionsPerKeyMax;

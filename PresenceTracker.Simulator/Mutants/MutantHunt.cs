@@ -42,7 +42,8 @@ internal sealed class MutantHunt(SourceTree sources, Type simulation)
     {
         var seeds = Enumerable.Range(1, int.MaxValue).Select(seed => (ulong)seed);
         return Changes("/Reporting/") ? seeds.Where(seed => SwarmOptions.Draw(seed) is { Reporting: not null, Nodes: <= ReportingNodesMax })
-            : Changes("/Rooms/Admission") ? seeds.Select(seed => seed * AdmissionSimulation.SeedInterval)
+            : Changes("/Rooms/Decisions/")
+                ? seeds.Select(seed => seed * RoomOrderSimulation.SeedInterval * AdmissionSimulation.SeedInterval)
             : Changes("/Rooms/") ? seeds.Select(seed => seed * RoomStateSimulation.SeedInterval)
             : seeds;
 

@@ -11,7 +11,7 @@ internal sealed class SimulatedCoordinator(SimulatedNode node) : SimulatedPart(n
     {
         if (part is Part.Bans or Part.LastSeen && !Node.Options.HasTables)
             return;
-        if (part == Part.RoomStates && !Node.Options.HasRooms)
+        if (part == Part.Rooms && !Node.Options.HasRooms)
             return;
 
         // Without topics there are no application messages, so skip the delivery part's handshakes to save time.

@@ -50,9 +50,8 @@ internal sealed class SimulatedNode
         LastSeen = new SimulatedLastSeen(this, backlog);
         Logins = new SimulatedLogins(this);
         Leases = new SimulatedLeases(this);
-        Add([Coordinator, Monitor, Delivery, Bans, LastSeen, Logins, Leases]);
         Rooms = new SimulatedRooms(this);
-        Add([Rooms, new SimulatedAdmission(this)]);
+        Add([Coordinator, Monitor, Delivery, Bans, LastSeen, Logins, Leases, Rooms]);
     }
 
     public SimulatedCluster Cluster { get; }

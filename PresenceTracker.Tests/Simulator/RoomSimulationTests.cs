@@ -7,8 +7,12 @@ namespace PresenceTracker.Tests.Simulator;
 public sealed class RoomSimulationTests
 {
     [Fact]
-    public void States_converge_and_lose_no_write_through_faults() =>
+    public void States_converge_as_a_whole_and_end_when_idle_through_faults() =>
         AssertPasses(RoomStateSimulation.SeedInterval, seed => RoomStateSimulation.Run(seed));
+
+    [Fact]
+    public void Decisions_are_linearizable_through_loss_pauses_and_restarts() =>
+        AssertPasses(RoomOrderSimulation.SeedInterval, seed => RoomOrderSimulation.Run(seed));
 
     [Fact]
     public void Racing_newcomers_fill_the_seats_exactly() =>

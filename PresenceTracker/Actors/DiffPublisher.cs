@@ -88,6 +88,7 @@ internal sealed class DiffPublisher : ReceiveActor
         _runtime.Events.RaiseRefreshed(message.Changes);
         _runtime.Events.RaiseRemovals(message.Changes);
         _runtime.Logins.OnPublished(message.Changes);
+        _runtime.Rooms.OnPublished(message.Changes);
         foreach (var diff in message.Changes.Diffs)
         {
             if (_byTopic.TryGetValue(diff.Topic, out var subscriptions))

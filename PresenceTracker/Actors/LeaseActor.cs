@@ -83,10 +83,6 @@ internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.
 
     private void OnApplied(RemovalApplied applied)
     {
-        // Register a close before its members are notified, because they may open the room again at once.
-        if (applied.Record.ClosedRoom is { } room)
-            Runtime.Rooms.Closes.Add(room);
-
         var action = applied.Record.Disconnects ? HolderAction.Disconnect : HolderAction.Remove;
         if (applied is { From: { } from, Ended.IsEmpty: false })
             Log.HolderRequestReceived(from, action, applied.Ended.Length);

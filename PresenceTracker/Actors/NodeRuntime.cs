@@ -58,7 +58,7 @@ internal sealed class NodeRuntime : INodeContext
         Messages = new MessageExchange(this, Metrics, settings.MessageSendQueueBytesMax);
         StoreHealth = new StoreHealth(Metrics, systemClock);
         Store = store is null ? null : new NodeStore(store, this, Bans, LastSeen, StoreHealth);
-        Rooms = new RoomStates(this, settings, () => Lifecycle.Ready);
+        Rooms = new RoomStates(this, Directory, settings.RoomsBytesMax, () => Lifecycle.Ready, room => ViewOf(room).Topic(room));
         Gauges = new NodeGauges(this);
         Calls = new ShardCalls(this);
         _rejectionLog = new LogThrottle(systemClock);

@@ -33,8 +33,8 @@ internal sealed class PresenceSupervisor(NodeRuntime runtime, ImmutableArray<IDi
         Runtime[Part.Bans] = Start(() => new BansActor(Runtime), "bans");
         Runtime[Part.LastSeen] = Start(() => new LastSeenActor(Runtime), "last-seen");
         Runtime[Part.Logins] = Start(() => new LoginsActor(Runtime), "logins");
-        Runtime[Part.RoomStates] = Start(() => new RoomStatesActor(Runtime), "room-states");
-        Runtime[Part.Admission] = Start(() => new AdmissionActor(Runtime), "room-admission");
+        Runtime[Part.Rooms] = Start(() => new RoomsActor(Runtime), "room-states");
+        Start(() => new ClaimRelay(Runtime), ClaimRelay.Name);
         Runtime[Part.Monitor] = Start(() => new ReplicaMonitorActor(Runtime, discoveries), ReplicaMonitorActor.Name);
         Runtime.ActorsStarted.TrySetResult();
     }

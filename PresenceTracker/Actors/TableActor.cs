@@ -19,7 +19,7 @@ internal abstract class TableActor(NodeRuntime runtime, Part part) : PeerActor(r
         }
     }
 
-    protected sealed override void OnReceive(object message)
+    protected override void OnReceive(object message)
     {
         if (message is TableEnvelope envelope)
         {

@@ -2,20 +2,21 @@ using System.Text;
 using PresenceTracker.Actors;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Removals;
+using PresenceTracker.Protocol.Time;
 
 namespace PresenceTracker.Leases;
 
 /// <summary>Passes callers' commands for all nodes to <see cref="RemovalsPart"/>. Thread-safe.</summary>
 internal sealed class RemovalRequests(NodeRuntime runtime)
 {
-    public async Task<RemovalOutcome> SendAsync(RemovalFilter filter, RemovalAction action, string reason)
+    public async Task<RemovalOutcome> SendAsync(RemovalFilter filter, RemovalAction action, string reason, LeaseStamp? began = null)
     {
         // No presence has such a name, and the peers could not decode it.
         var (topic, key, owner) = filter;
         if (!Fits(topic, WireLimits.TopicBytesMax) || !Fits(key, WireLimits.KeyBytesMax) || !Fits(owner, WireLimits.OwnerBytesMax))
             return RemovalOutcome.None;
 
-        var record = new RemovalCall(filter, action, reason, runtime.LeaseClock.Next());
+        var record = new RemovalCall(filter, action, reason, began ?? runtime.LeaseClock.Next());
         return await SendAsync(record).ConfigureAwait(false);
     }
 

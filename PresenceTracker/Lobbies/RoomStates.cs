@@ -1,162 +1,143 @@
-using PresenceTracker.Configuration;
 using PresenceTracker.Protocol.Node;
+using PresenceTracker.Protocol.Replication;
 using PresenceTracker.Protocol.Rooms;
-using PresenceTracker.Subscriptions;
+using PresenceTracker.Protocol.Rooms.Decisions;
 
 namespace PresenceTracker.Lobbies;
 
 /// <summary>
-/// The states of the cluster's rooms, as this node's callers read and write them. A room is named by its topic. Thread-safe.
+/// The cluster's rooms, as this node's callers read them and decide about them. A room is named by its topic. Thread-safe.
 /// </summary>
-/// <param name="ready">Completes when the node has the states of its cluster, and fails if it stops first.</param>
-internal sealed class RoomStates(INodeContext node, PresenceSettings settings, Func<Task> ready)
+/// <param name="ready">Completes when the node has the rooms of its cluster, and fails if it stops first.</param>
+/// <param name="list">Returns this node's visible presences of a topic.</param>
+internal sealed class RoomStates(INodeContext node, NodeDirectory directory, long bytesMax, Func<Task> ready, Func<string, TopicView> list)
 {
-    // A function that hangs must not collect waiting callers forever.
-    private static readonly TimeSpan TurnTimeout = TimeSpan.FromSeconds(30);
-
-    private readonly SharedByKey<string, SemaphoreSlim> _locks = new();
     private volatile ImmutableDictionary<string, RoomValue> _values = [];
+    private ImmutableArray<Func<string, TopicView?>> _overlays = [];
+    private long _forgottenAt;
 
-    /// <summary>Raised with a room's topic when its fields have changed. It runs in the actor, so a handler must be quick.</summary>
-    public event Action<string>? Changed;
+    /// <summary>Raised with a room's topic, and its previous and new value. It runs in an actor, so a handler must be quick.</summary>
+    public event Action<string, RoomValue, RoomValue>? Changed;
 
-    /// <summary>Completes when a starting node has stopped waiting for its neighbors' states.</summary>
+    /// <summary>Raised for each diff of any topic. It runs in an actor, so a handler must be quick.</summary>
+    public event Action<TopicDiff>? PresencesChanged;
+
+    /// <summary>Completes when a starting node has stopped waiting for its neighbors' rooms.</summary>
     public TaskCompletionSource Loaded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public PendingCloses Closes { get; } = new(node.SystemClock);
-
-    /// <summary>An immutable snapshot, which includes the tombstones of rooms that have ended.</summary>
+    /// <summary>An immutable snapshot, which includes the rooms that are not open.</summary>
     public ImmutableDictionary<string, RoomValue> All => _values;
 
     public RoomValue this[string room] => _values.GetValueOrDefault(room, RoomValue.None);
+
+    /// <summary>Returns a stamp that only the closes after this value exceed. See <see cref="RoomCall.Generation"/>.</summary>
+    public long GenerationOf(RoomValue value) => value.IsOpen ? value.OpenedAt : Math.Max(value.ClosedAt, Volatile.Read(ref _forgottenAt));
+
+    /// <summary>Returns the state of the node with this process id; null if there is none.</summary>
+    public MemberState? StateOfNode(ulong process) =>
+        directory.Nodes.Where(peer => peer.Record.Node.Incarnation.ProcessId == process).Select(peer => (MemberState?)peer.State).Min();
+
+    /// <param name="overlay">Returns a room's presences with the updates that wait for their interval; null if none does.</param>
+    public void AddDeferredUpdates(Func<string, TopicView?> overlay) => ImmutableInterlocked.Update(ref _overlays, all => all.Add(overlay));
+
+    public TopicView ListWithDeferredUpdates(string room)
+    {
+        foreach (var overlay in _overlays)
+        {
+            if (overlay(room) is { } updated)
+                return updated;
+        }
+
+        return list(room);
+    }
 
     /// <summary>Only the actor calls this.</summary>
     public void Publish(string room, RoomValue value)
     {
         var before = this[room];
-        _values = value == RoomValue.None ? _values.Remove(room) : _values.SetItem(room, value);
-        if (value.ClosedAt > before.ClosedAt)
-            Closes.OnStateDiscarded(room);
-        if (!before.HasSameFields(value))
-            Changed?.Invoke(room);
+        _values = _values.SetItem(room, value);
+        Changed?.Invoke(room, before, value);
     }
 
-    /// <summary>Restarts the idle timeout of a room that has a state.</summary>
-    public void Visit(string room) => node.TellUnlessTerminated(Part.RoomStates, new RoomVisited(room));
+    /// <inheritdoc cref="Publish"/>
+    public void Forget(string room, long forgottenAt)
+    {
+        Volatile.Write(ref _forgottenAt, forgottenAt);
+        _values = _values.Remove(room);
+    }
 
-    /// <summary>Changes a room's state. The functions for one room run one at a time on this node.</summary>
-    /// <param name="update">Returns the state before and after the change. It runs again if the room is closed meanwhile.</param>
-    /// <returns>Completes when the neighbors that respond have the change.</returns>
-    /// <exception cref="LimitExceededException">The state is too large, or there is no memory for it.</exception>
-    /// <exception cref="TimeoutException">Other functions for the room have run for 30 seconds.</exception>
-    public async Task UpdateAsync(
+    public void OnPublished(ChangeBatch changes)
+    {
+        if (PresencesChanged is not { } handlers)
+            return;
+
+        foreach (var diff in changes.Diffs)
+            handlers(diff);
+    }
+
+    /// <summary>Restarts the idle timeout of a room that is open.</summary>
+    public void Visit(string room) => node.TellUnlessTerminated(Part.Rooms, new RoomVisited(room));
+
+    /// <summary>Runs a function in the room's order of decisions, and puts its decision in force on all nodes that respond.</summary>
+    /// <param name="decide">Runs on the thread pool in the caller's context, maybe more than once. Its exceptions pass through.</param>
+    /// <param name="generation">See <see cref="RoomCall.Generation"/>.</param>
+    /// <param name="mayIgnoreMembers">See <see cref="RoomCall.MayIgnoreMembers"/>.</param>
+    /// <returns>
+    /// Null if the room was closed after <paramref name="generation"/>. After an admission or a close, the room's other decisions wait
+    /// until you dispose the result.
+    /// </returns>
+    /// <exception cref="LimitExceededException">There is no memory for the state, or too many calls are waiting.</exception>
+    /// <exception cref="TimeoutException">The function has run for 5 seconds, or the outcome is unknown after 30 seconds.</exception>
+    public async Task<IDisposable?> DecideAsync(
         string room,
         TimeSpan idleTimeout,
-        Func<RoomValue, (Meta Before, Meta After)> update,
+        long generation,
+        bool mayIgnoreMembers,
+        Func<RoomTurn, RoomDecision> decide,
         CancellationToken token
     )
     {
         await ready().WaitAsync(token).ConfigureAwait(false);
-        Call? applied;
-        var roomLock = _locks.Acquire(room, static () => new SemaphoreSlim(1));
-        try
-        {
-            await EnterAsync(room, roomLock, token).ConfigureAwait(false);
-            try
-            {
-                await Closes.WaitAsync(room, token).ConfigureAwait(false);
-                do applied = await TrySendAsync(new Call(room, idleTimeout, WriteOf(this[room], update))).ConfigureAwait(false);
-                while (applied is null);
-            }
-            finally
-            {
-                roomLock.Release();
-            }
-        }
-        finally
-        {
-            _locks.Release(room, roomLock);
-        }
-
-        await WaitAsync(applied.Replicated).WaitAsync(token).ConfigureAwait(false);
-    }
-
-    /// <summary>Discards a room's state on all nodes.</summary>
-    public async Task CloseAsync(string room, TimeSpan idleTimeout, CancellationToken token)
-    {
-        await ready().WaitAsync(token).ConfigureAwait(false);
-        var applied = await TrySendAsync(new Call(room, idleTimeout, write: null)).ConfigureAwait(false);
-        await WaitAsync(applied!.Replicated).WaitAsync(token).ConfigureAwait(false);
-    }
-
-    private RoomWrite WriteOf(RoomValue basis, Func<RoomValue, (Meta Before, Meta After)> update)
-    {
-        var (before, after) = update(basis);
-        var (fields, bytes, bytesMax) = (RoomJson.Compare(before, after), after.Utf8.Length, settings.MetaBytesMax);
-
-        // Concurrent writes can merge to a state over the limit, which must not freeze the room. No single field is ever over it.
-        var merged = before.Utf8.Length;
-        var isTolerated =
-            !basis.HasEnded
-            && merged > bytesMax
-            && bytes <= Math.Max(merged, 2 * bytesMax)
-            && fields.All(each => each.Json.Length <= bytesMax);
-        return bytes <= bytesMax || isTolerated
-            ? new(basis, fields)
-            : throw new LimitExceededException("room state", $"{bytes} bytes", $"at most {bytesMax} bytes", "presence.limits.meta");
-    }
-
-    private async Task EnterAsync(string room, SemaphoreSlim roomLock, CancellationToken token)
-    {
-        if (roomLock.Wait(0, token))
-            return;
-
-        using var timeout = new CancellationTokenSource(TurnTimeout, node.SystemClock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(token, timeout.Token);
-        try
-        {
-            await roomLock.WaitAsync(either.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (!token.IsCancellationRequested)
-        {
-            throw new TimeoutException($"Failed to update the state of the topic '{room}', because earlier updates have run for 30 s.");
-        }
-    }
-
-    /// <returns>Null if the write is outdated.</returns>
-    private async Task<Call?> TrySendAsync(Call call)
-    {
-        node.TellUnlessTerminated(Part.RoomStates, call);
-        return await WaitAsync(call.Decided).ConfigureAwait(false) switch
+        var call = new PendingDecision(node, room, idleTimeout, decide) { Generation = generation, MayIgnoreMembers = mayIgnoreMembers };
+        var outcome = await call.RunAsync(token).ConfigureAwait(false);
+        return outcome switch
         {
             RoomOutcome.Applied => call,
-            RoomOutcome.Outdated => null,
-            _ => throw new LimitExceededException(
+            RoomOutcome.Closed => null,
+            _ => throw ExceptionOf(outcome, room),
+        };
+    }
+
+    private Exception ExceptionOf(RoomOutcome outcome, string room) =>
+        outcome switch
+        {
+            RoomOutcome.Full => new LimitExceededException(
                 "rooms",
                 "too many rooms have a state",
-                $"at most {settings.RoomsBytesMax} bytes of states",
+                $"at most {bytesMax} bytes of states",
                 "presence.limits.rooms-size"
             )
             {
                 Code = PresenceErrorCode.LimitExceeded,
             },
+            RoomOutcome.TooManyCalls => new LimitExceededException(
+                "calls for rooms",
+                "too many are waiting",
+                $"at most {RoomDecisions.WaitingMax}",
+                LimitExceededException.CallLater
+            )
+            {
+                Code = PresenceErrorCode.LimitExceeded,
+            },
+            RoomOutcome.TooLargeForPreviousRelease => new LimitExceededException(
+                "room state",
+                "too large for a server of release 0.14",
+                $"at most {PreviousRelease.FieldBytesMax} bytes for each property, until all servers are upgraded",
+                "none"
+            ),
+            RoomOutcome.TimedOut => new TimeoutException(
+                $"The Admit rule or state function for the topic '{room}' did not return within 5 seconds. Nothing was changed."
+            ),
+            _ => new TimeoutException($"This server was unresponsive while it changed the topic '{room}'. The change may have been made."),
         };
-    }
-
-    private async Task<T> WaitAsync<T>(TaskCompletionSource<T> answer)
-    {
-        using var stopRegistration = node.WhenTerminated(cause => answer.TrySetException(cause));
-        return await answer.Task.ConfigureAwait(false);
-    }
-
-    private sealed class Call(string room, TimeSpan idleTimeout, RoomWrite? write) : RoomRequest(room, idleTimeout, write)
-    {
-        public TaskCompletionSource<RoomOutcome> Decided { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public TaskCompletionSource<bool> Replicated { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public override void OnDecided(RoomOutcome outcome) => Decided.TrySetResult(outcome);
-
-        public override void OnReplicated() => Replicated.TrySetResult(true);
-    }
 }

@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Messages;
 using PresenceTracker.Protocol.Overlay;
-using PresenceTracker.Protocol.Rooms;
+using PresenceTracker.Protocol.Rooms.Decisions;
 using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Wire;
@@ -67,8 +67,8 @@ internal sealed record DeliveryEnvelope(NodeId From, DeliveryMessage Message) : 
 /// <summary>A message between the copies of a replicated table on two nodes.</summary>
 internal sealed record TableEnvelope(NodeId From, TableMessage Message) : Envelope;
 
-/// <summary>A message that orders the newcomers of a room.</summary>
-internal sealed record ClaimEnvelope(NodeId From, ClaimMessage Message) : Envelope;
+/// <summary>A message that orders the decisions about a room.</summary>
+internal sealed record RoomEnvelope(NodeId From, RoomMessage Message) : Envelope;
 
 /// <summary>A message between a <see cref="PresenceClient"/> and a node's gateway, relayed by an Akka.Cluster receptionist.</summary>
 internal sealed record ClientEnvelope(ClientMessage Message) : Envelope

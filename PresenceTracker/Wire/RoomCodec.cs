@@ -1,129 +1,159 @@
-using System.Text.Json;
+using System.Buffers.Binary;
 using Google.Protobuf;
-using PresenceTracker.Protocol.Rooms;
-using PresenceTracker.Protocol.Tables;
+using PresenceTracker.Protocol.Rooms.Decisions;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>Encodes and decodes the states of rooms, and the claims that order their newcomers.</summary>
+/// <summary>Encodes and decodes the messages that order the decisions about rooms.</summary>
 internal static class RoomCodec
 {
-    // All claim messages have the same field numbers.
+    private const int AddedMax = WireLimits.MessageBytesMax / 96;
+
+    // All these messages have the same field numbers for the sender, the room and the stamp.
     public static MessageKind[] Kinds =>
         [
-            Kind("rc", (in fields) => new ClaimMessage.Claim(RoomOf(fields), StampOf(fields))),
-            Kind("rd", (in fields) => new ClaimMessage.ClaimDeferred(RoomOf(fields), StampOf(fields))),
-            Kind("rg", (in fields) =>
-                new ClaimMessage.ClaimGranted(RoomOf(fields), StampOf(fields), fields.Fixed64(Schema.ClaimGranted.DigestFieldNumber))
+            Kind("rc", DecodeClaim),
+            Kind("rd", (in fields) => new RoomMessage.ClaimDeferred(RoomOf(fields), StampOf(fields))),
+            Kind("rg", DecodeGrant),
+            Kind("rw", DecodeCommit),
+            Kind("ra", (in fields) => new RoomMessage.CommitAccepted(RoomOf(fields), StampOf(fields))),
+            Kind("rr", (in fields) =>
+                new RoomMessage.RoundRejected(RoomOf(fields), StampOf(fields), StampOf(fields, Schema.RoundRejected.ClockFieldNumber))
             ),
         ];
 
-    public static IMessage Encode(ClaimMessage message) =>
+    public static IMessage Encode(RoomMessage message) =>
         message switch
         {
-            ClaimMessage.Claim(var room, var stamp) => new Schema.Claim { Room = room, Stamp = stamp },
-            ClaimMessage.ClaimDeferred(var room, var stamp) => new Schema.ClaimDeferred { Room = room, Stamp = stamp },
-            ClaimMessage.ClaimGranted(var room, var stamp, var digest) => new Schema.ClaimGranted
+            RoomMessage.Claim claim => Encode(claim),
+            RoomMessage.ClaimDeferred(var room, var stamp) => new Schema.ClaimDeferred { Room = room, Stamp = stamp },
+            RoomMessage.ClaimGranted granted => Encode(granted),
+            RoomMessage.Commit(var room, var stamp, var value) => new Schema.Commit
             {
                 Room = room,
                 Stamp = stamp,
-                Digest = digest,
+                Value = RoomRowCodec.Encode(room: "", value),
             },
-            var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
-        };
-
-    public static Schema.RoomRow Encode(KeyValuePair<string, RoomValue> row) =>
-        new()
-        {
-            Room = row.Key,
-            ClosedAt = (ulong)row.Value.ClosedAt,
-            ActiveAt = (ulong)row.Value.ActiveAt,
-            IdleTimeout = (ulong)row.Value.IdleTimeout.Ticks,
-            Fields =
+            RoomMessage.CommitAccepted(var room, var stamp) => new Schema.CommitAccepted { Room = room, Stamp = stamp },
+            RoomMessage.RoundRejected(var room, var stamp, var clock) => new Schema.RoundRejected
             {
-                row.Value.Fields.Select(each => new Schema.RoomField
-                {
-                    Name = each.Name,
-                    Stamp = (ulong)each.Stamp,
-                    Json = UnsafeByteOperations.UnsafeWrap(each.Json.AsMemory()),
-                    Initial = each.IsInitial,
-                }),
+                Room = room,
+                Stamp = stamp,
+                Clock = clock,
             },
         };
 
-    /// <summary>
-    /// Returns a decoder for the rows of one page. It limits the fields of all rows together, which bounds the allocations.
-    /// </summary>
-    public static FieldIndex.Decoder<KeyValuePair<string, RoomValue>> RowDecoder()
+    private static Schema.Claim Encode(RoomMessage.Claim claim)
     {
-        var elementsLeft = WireLimits.MessageBytesMax / RoomField.OverheadBytes;
-        return (in row) =>
+        var encoded = new Schema.Claim
         {
-            var fields = row.All(Schema.RoomRow.FieldsFieldNumber, --elementsLeft, DecodeField);
-            elementsLeft -= fields.Length;
-            var value = new RoomValue(
-                TableCodec.DecodeTime(row, Schema.RoomRow.ClosedAtFieldNumber),
-                TableCodec.DecodeTime(row, Schema.RoomRow.ActiveAtFieldNumber),
-                new TimeSpan(TableCodec.DecodeTime(row, Schema.RoomRow.IdleTimeoutFieldNumber)),
-                fields
-            );
-            Check(value);
-            return new(row.Text(Schema.RoomRow.RoomFieldNumber, WireLimits.TopicBytesMax, "a room"), value);
+            Room = claim.Room,
+            Stamp = claim.Stamp,
+            Participants = Pack(claim.Participants),
+            Abandoned = claim.Abandoned,
+            WrittenAt = (ulong)claim.WrittenAt,
         };
+        if (claim.Members is var (first, last, known))
+        {
+            encoded.Members = new Schema.MemberPage
+            {
+                First = first,
+                Last = last,
+                Hashes = Pack(known),
+            };
+        }
+
+        return encoded;
+    }
+
+    private static Schema.ClaimGranted Encode(RoomMessage.ClaimGranted granted)
+    {
+        var encoded = new Schema.ClaimGranted
+        {
+            Room = granted.Room,
+            Stamp = granted.Stamp,
+            Digest = granted.Digest,
+            KeepsSeats = granted.KeepsSeats,
+        };
+        if (granted.Value is { } value)
+            encoded.Value = RoomRowCodec.Encode(room: "", value);
+        if (granted.Members is var (first, last, gone, added))
+        {
+            encoded.Members = new Schema.MemberPage
+            {
+                First = first,
+                Last = last,
+                Hashes = Pack(gone),
+                Added = { added.Select(RoomRowCodec.Encode) },
+            };
+        }
+
+        return encoded;
+    }
+
+    private static RoomMessage.Claim DecodeClaim(in FieldIndex fields) =>
+        new(RoomOf(fields), StampOf(fields))
+        {
+            Participants = Unpack(fields.Bytes(Schema.Claim.ParticipantsFieldNumber), WireLimits.NodesMax + 1),
+            Abandoned = StampOf(fields, Schema.Claim.AbandonedFieldNumber),
+            WrittenAt = TableCodec.DecodeTime(fields, Schema.Claim.WrittenAtFieldNumber),
+            Members = fields.Optional(Schema.Claim.MembersFieldNumber, DecodePage) is { } page
+                ? new(page.First, page.Last, page.Gone)
+                : null,
+        };
+
+    private static RoomMessage.ClaimGranted DecodeGrant(in FieldIndex fields) =>
+        new(RoomOf(fields), StampOf(fields))
+        {
+            Digest = fields.Fixed64(Schema.ClaimGranted.DigestFieldNumber),
+            Value = fields.Optional(Schema.ClaimGranted.ValueFieldNumber, RoomRowCodec.DecodeValue),
+            Members = fields.Optional(Schema.ClaimGranted.MembersFieldNumber, DecodePage),
+            KeepsSeats = fields.Flag(Schema.ClaimGranted.KeepsSeatsFieldNumber),
+        };
+
+    private static RoomMessage.Commit DecodeCommit(in FieldIndex fields) =>
+        new(RoomOf(fields), StampOf(fields), RoomRowCodec.DecodeValue(fields.Bytes(Schema.Commit.ValueFieldNumber, "Commit", "value")));
+
+    private static MemberReport DecodePage(ReadOnlySpan<byte> bytes)
+    {
+        var fields = new FieldIndex(bytes);
+        var first = fields.Number(Schema.MemberPage.FirstFieldNumber);
+        var last = fields.Number(Schema.MemberPage.LastFieldNumber);
+        if (first > last || last > uint.MaxValue)
+            throw new WireFormatException("the range of a page of members is invalid");
+
+        var hashes = Unpack(fields.Bytes(Schema.MemberPage.HashesFieldNumber), MemberExchange.HashesMax);
+        return new((uint)first, (uint)last, hashes, fields.All(Schema.MemberPage.AddedFieldNumber, AddedMax, RoomRowCodec.DecodePresence));
     }
 
     private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode)
-        where T : ClaimMessage =>
-        MessageKind.Of<T, ClaimEnvelope>(manifest, (in fields) => new(SenderCodec.Decode(fields), decode(fields)));
+        where T : RoomMessage => MessageKind.Of<T, RoomEnvelope>(manifest, (in fields) => new(SenderCodec.Decode(fields), decode(fields)));
 
     private static string RoomOf(in FieldIndex fields) => fields.Text(Schema.Claim.RoomFieldNumber, WireLimits.TopicBytesMax, "a room");
 
-    private static ulong StampOf(in FieldIndex fields)
+    private static ulong StampOf(in FieldIndex fields, int field = Schema.Claim.StampFieldNumber)
     {
-        var stamp = fields.Number(Schema.Claim.StampFieldNumber);
-        return stamp <= ClaimMessage.StampMax ? stamp : throw new WireFormatException("the stamp of a claim is too high");
+        var stamp = fields.Number(field);
+        return stamp <= RoomMessage.StampMax ? stamp : throw new WireFormatException("the stamp of a round is too high");
     }
 
-    private static RoomField DecodeField(in FieldIndex fields)
+    private static ByteString Pack(ImmutableArray<ulong> numbers)
     {
-        var json = fields.Utf8Text(Schema.RoomField.JsonFieldNumber, WireLimits.MetaBytesMax, "a field of a room");
-        return json.IsEmpty || IsJson(json)
-            ? new(
-                fields.Text(Schema.RoomField.NameFieldNumber, WireLimits.MetaBytesMax, "the name of a field"),
-                TableCodec.DecodeTime(fields, Schema.RoomField.StampFieldNumber),
-                [.. json],
-                fields.Flag(Schema.RoomField.InitialFieldNumber)
-            )
-            : throw new WireFormatException("a field of a room is not JSON");
+        var bytes = new byte[numbers.Length * sizeof(ulong)];
+        for (var index = 0; index < numbers.Length; index++)
+            BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(index * sizeof(ulong)), numbers[index]);
+        return UnsafeByteOperations.UnsafeWrap(bytes);
     }
 
-    private static bool IsJson(ReadOnlySpan<byte> utf8)
+    private static ImmutableArray<ulong> Unpack(ReadOnlySpan<byte> bytes, int countMax)
     {
-        var reader = new Utf8JsonReader(utf8);
-        try
-        {
-            return reader.Read() && reader.TrySkip() && !reader.Read();
-        }
-        catch (JsonException)
-        {
-            return false;
-        }
-    }
+        var (count, remainder) = Math.DivRem(bytes.Length, sizeof(ulong));
+        if (remainder != 0 || count > countMax)
+            throw new WireFormatException($"{bytes.Length} bytes are not a list of at most {countMax} numbers");
 
-    // Merging relies on all of this, and a row that this node accepts must fit into the pages that it forwards.
-    private static void Check(RoomValue value)
-    {
-        if (value.IdleTimeout < RoomValue.IdleTimeoutMin || value.IdleTimeout > RoomValue.IdleTimeoutMax)
-            throw new WireFormatException("the idle timeout of a room is out of range");
-        if (value.EncodedBytes > PageLimits.BytesMax + RoomField.OverheadBytes)
-            throw new WireFormatException("the state of a room is too large");
-        if (value.ClosedAt > value.ActiveAt || value.Fields.Any(each => each.Stamp <= value.ClosedAt || each.Stamp > value.ActiveAt))
-            throw new WireFormatException("the stamps of a room are out of order");
-
-        for (var index = 1; index < value.Fields.Length; index++)
-        {
-            if (string.CompareOrdinal(value.Fields[index - 1].Name, value.Fields[index].Name) >= 0)
-                throw new WireFormatException("the fields of a room are not ordered by name");
-        }
+        var numbers = ImmutableArray.CreateBuilder<ulong>(count);
+        for (var index = 0; index < count; index++)
+            numbers.Add(BinaryPrimitives.ReadUInt64LittleEndian(bytes[(index * sizeof(ulong))..]));
+        return numbers.MoveToImmutable();
     }
 }

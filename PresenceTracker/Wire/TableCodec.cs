@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using PresenceTracker.Protocol.Bans;
 using PresenceTracker.Protocol.LastSeen;
+using PresenceTracker.Protocol.Rooms;
 using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Wire;
@@ -12,7 +13,7 @@ internal static class TableCodec
         [
             Kind("tb", (in fields) => new TableMessage.BanPage(DecodePage(fields, DecodeBan))),
             Kind("ts", (in fields) => new TableMessage.LastSeenPage(DecodePage(fields, DecodeLastSeen))),
-            Kind("tr", (in fields) => new TableMessage.RoomPage(DecodePage(fields, RoomCodec.RowDecoder()))),
+            Kind("tr", (in fields) => new TableMessage.RoomPage(DecodePage(fields, RoomRowCodec.RowDecoder()))),
             Kind("ta", (in fields) => new TableMessage.PageAck(fields.Number(Schema.PageAck.NumberFieldNumber))),
         ];
 
@@ -33,16 +34,19 @@ internal static class TableCodec
                 Rows = { page.Rows.Select(Encode) },
                 Last = page.IsLast,
             },
-            TableMessage.RoomPage(var page) => new Schema.RoomPage
+            TableMessage.RoomPage(var page) rooms => new Schema.RoomPage
             {
                 To = page.To,
                 Number = page.Number,
-                Rows = { page.Rows.Select(RoomCodec.Encode) },
+                Rows = { page.Rows.Select(row => Encode(row, rooms.IsForPreviousRelease)) },
                 Last = page.IsLast,
             },
             TableMessage.PageAck(var number) => new Schema.PageAck { Number = number },
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
         };
+
+    private static Schema.RoomRow Encode(KeyValuePair<string, RoomValue> row, bool isForPreviousRelease) =>
+        isForPreviousRelease ? RoomRowCodec.EncodeForPreviousRelease(row.Key, row.Value) : RoomRowCodec.Encode(row.Key, row.Value);
 
     private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode)
         where T : TableMessage =>

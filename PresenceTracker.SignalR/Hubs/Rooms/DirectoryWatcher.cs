@@ -11,35 +11,42 @@ internal sealed class DirectoryWatcher(
     RoomDirectory directory,
     ClientSession session,
     CallbackRunner runner,
-    Func<HubRecipient, DirectoryEntry[], Task> callback
+    Func<HubRecipient, IReadOnlyList<DirectoryEntry>, Task> callback
 ) : ITopicFollower
 {
-    private readonly Channel<DirectoryEntry[]> _checked = Channel.CreateBounded<DirectoryEntry[]>(
+    // A guess at a name and a count in JSON. The callback may send the state too.
+    private const int BytesPerRoom = 64;
+
+    private readonly Channel<bool> _woken = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest }
     );
     private readonly TaskCompletionSource _firstCall = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // What the last list was filtered by. It is null at first, because the first list is not that of a check.
+    // What the last list was filtered by.
     private volatile HiddenKeys? _checkedWith;
+    private ArraySegment<DirectoryEntry>? _reported;
+
+    public required string Prefix { get; init; }
+
+    public required int Limit { get; init; }
 
     /// <summary>Completes when the first list has been sent, or the watcher has ended.</summary>
     public Task FirstCall => _firstCall.Task;
 
     public void Start() => session.Registry.Background.Observe(nameof(DirectoryWatcher), Task.Run(RunAsync));
 
-    /// <param name="rooms">The list without hidden keys, which all such watchers share.</param>
-    /// <param name="hasChanged">Whether it differs from that of the previous check.</param>
+    /// <param name="hasChanged">Whether the list without hidden keys differs from that of the previous check.</param>
     /// <param name="mayHaveChanged">Whether any presence or state has changed.</param>
-    public void OnChecked(DirectoryEntry[] rooms, bool hasChanged, bool mayHaveChanged)
+    public void OnChecked(bool hasChanged, bool mayHaveChanged)
     {
         var hidden = session.HiddenKeys.Current;
         if (hasChanged || hidden != _checkedWith || (mayHaveChanged && !hidden.IsEmpty))
-            _checked.Writer.TryWrite(rooms);
+            _woken.Writer.TryWrite(true);
     }
 
     public Task EndAsync()
     {
-        _checked.Writer.TryComplete();
+        _woken.Writer.TryComplete();
         _firstCall.TrySetResult();
         _ = runner.EndAsync();
         return Task.CompletedTask;
@@ -47,20 +54,17 @@ internal sealed class DirectoryWatcher(
 
     private async Task RunAsync()
     {
-        // In this order, so that no check is older than the first list.
-        var reported = directory.List(session.HiddenKeys.Current);
         directory.Add(this);
         try
         {
-            await ReportAsync(reported).ConfigureAwait(false);
+            await ReportAsync().ConfigureAwait(false);
             _firstCall.TrySetResult();
-            await foreach (var shared in _checked.Reader.ReadAllAsync().ConfigureAwait(false))
-            {
-                var hidden = _checkedWith = session.HiddenKeys.Current;
-                var rooms = hidden.IsEmpty ? shared : directory.List(hidden);
-                if (!DirectoryEntry.AreSame(reported, rooms))
-                    await ReportAsync(reported = rooms).ConfigureAwait(false);
-            }
+            await foreach (var _ in _woken.Reader.ReadAllAsync().ConfigureAwait(false))
+                await ReportAsync().ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (session.Client.Aborted.IsCancellationRequested)
+        {
+            // The connection has ended while the watcher waited for memory.
         }
         finally
         {
@@ -68,9 +72,27 @@ internal sealed class DirectoryWatcher(
         }
     }
 
-    private async Task ReportAsync(DirectoryEntry[] rooms)
+    private async Task ReportAsync()
     {
+        var rooms = Select();
+        var isUnchanged = _reported is { } reported && DirectoryEntry.AreSame(reported, rooms);
+
+        // Also if it is unchanged, so that this watcher keeps no older list alive.
+        _reported = rooms;
+        if (isUnchanged)
+            return;
+
+        await runner.WaitForMemoryAsync(rooms.Sum(room => (long)BytesPerRoom + (room.Value.State?.Utf8.Length ?? 0))).ConfigureAwait(false);
+
+        // A user may have been hidden during the wait.
+        _reported = rooms = Select();
         await runner.CallAsync(callback, rooms).ConfigureAwait(false);
         await runner.FlushAsync().ConfigureAwait(false);
+    }
+
+    private ArraySegment<DirectoryEntry> Select()
+    {
+        var hidden = _checkedWith = session.HiddenKeys.Current;
+        return directory.Select(directory.Checked, Prefix, Limit, hidden);
     }
 }

@@ -18,6 +18,12 @@ public abstract class HubRoomOptions
     public bool MemberPerConnection { get; set; }
 
     /// <summary>
+    /// How long a member keeps its place and seat after its last connection has ended, from zero to one day. It does not apply to a member
+    /// that is a connection, unless that can resume. Default: null, for the tracker's leave grace of 3 seconds.
+    /// </summary>
+    public TimeSpan? LeaveGrace { get; set; }
+
+    /// <summary>
     /// Called for a connection that has lost a room without leaving it: its member was removed, the room was closed, or its access was
     /// revoked. It is the connection's last callback for that room. A ban or a kick closes the connection with its reason instead.
     /// </summary>

@@ -22,14 +22,14 @@ public sealed class HubRoomOptions<TMeta> : HubRoomOptions
     /// Default: null, which admits everyone without contacting other servers.
     /// </summary>
     /// <remarks>
-    /// The rule runs for one newcomer of a room at a time in the whole cluster, so keep it quick. If it throws or takes 5 seconds, the
+    /// The rule runs in one order with the room's other decisions, on all servers, so keep it quick. If it throws or takes 5 seconds, the
     /// entry fails. It does not run for an unlisted viewer or an update. A listed member who enters again keeps the seat, but gets a new
     /// meta only if the rule allows it. The rule can run several times for one entry. In a network partition, each side decides alone.
     /// </remarks>
     public Func<HubRoom<TMeta>, TMeta, PresenceAccess>? Admit { get; set; }
 
     /// <summary>
-    /// Called for a connection after <see cref="HubRooms{TMeta}.WatchRoomsAsync"/>, and then whenever the list of rooms has changed, at
+    /// Called for a connection after <c>WatchRoomsAsync</c>, and then whenever the list of rooms has changed, at
     /// most about once per second.
     /// </summary>
     public Func<HubRecipient, IReadOnlyList<RoomInfo>, Task>? OnRoomsChanged { get; set; }

@@ -1,3 +1,4 @@
+using System.Text;
 using Microsoft.AspNetCore.SignalR;
 using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Removals;
@@ -17,11 +18,14 @@ namespace PresenceTracker;
 /// <typeparam name="TMeta">What the room stores for each member, such as a name. It must serialize to a JSON object, and back.</typeparam>
 public class HubRooms<TMeta>
 {
-    private readonly HubPresence _presence;
+    internal HubRooms(HubPresence presence, RoomRegistry<TMeta> rooms) => (Hub, Rooms) = (presence, rooms);
 
-    internal HubRooms(HubPresence presence, RoomRegistry<TMeta> rooms) => (_presence, Rooms) = (presence, rooms);
+    internal RoomRegistry<TMeta> Rooms { get; }
 
-    private protected RoomRegistry<TMeta> Rooms { get; }
+    private protected HubPresence Hub { get; }
+
+    /// <summary>In the instance that an <c>OnEmpty</c> callback gets, the topic of that room.</summary>
+    private protected string? EmptyTopic { get; init; }
 
     /// <summary>
     /// Adds the caller to the room, and to the SignalR group of the same name. A connection can be in several rooms. If it is in this one
@@ -38,16 +42,30 @@ public class HubRooms<TMeta>
     /// The name is blank, too long or reserved, the meta is invalid or too large, or the caller may not enter.
     /// </exception>
     public Task EnterAsync(HubCallerContext connection, string room, TMeta meta) =>
-        CallAsync(connection, room, client => client.EnterAsync(room, meta, isUnlisted: false));
+        CallAsync(connection, room, client => client.EnterAsync(room, meta, isUnlisted: false, guestId: null));
 
     /// <summary>
-    /// Like <see cref="EnterAsync"/>, for a viewer: the caller gets the room's callbacks and group messages, but is in no list or count.
-    /// The admission rule does not run, and <see cref="Find(HubCallerContext)"/> does not return it. To make the viewer a member, call
-    /// <see cref="EnterAsync"/>.
+    /// Like <see cref="EnterAsync(HubCallerContext, string, TMeta)"/>, but a guest is the member with this ID instead of a connection. Like
+    /// a user, it then keeps its place and seat through a reload or a reconnect.
     /// </summary>
-    /// <inheritdoc cref="EnterAsync" path="/exception"/>
+    /// <param name="guestId">
+    /// The <see cref="RoomMember{TMeta}.Id"/> of a caller without a user ID, of at most 241 bytes in UTF-8. A signed-in caller keeps its
+    /// user ID. Any guest that passes this ID is that member, so derive it from a secret, for example with a hash.
+    /// </param>
+    /// <exception cref="HubException">
+    /// The name or the ID is blank or too long, the meta is invalid or too large, or the caller may not enter.
+    /// </exception>
+    public Task EnterAsync(HubCallerContext connection, string room, TMeta meta, string guestId) =>
+        CallAsync(connection, room, client => client.EnterAsync(room, meta, isUnlisted: false, guestId ?? ""));
+
+    /// <summary>
+    /// Like <c>EnterAsync</c>, for a viewer: the caller gets the room's callbacks and group messages, but is in no list or count. The
+    /// admission rule does not run, and <see cref="Find(HubCallerContext)"/> does not return it. To make the viewer a member, call
+    /// <c>EnterAsync</c>.
+    /// </summary>
+    /// <inheritdoc cref="EnterAsync(HubCallerContext, string, TMeta)" path="/exception"/>
     public Task EnterUnlistedAsync(HubCallerContext connection, string room, TMeta meta) =>
-        CallAsync(connection, room, client => client.EnterAsync(room, meta, isUnlisted: true));
+        CallAsync(connection, room, client => client.EnterAsync(room, meta, isUnlisted: true, guestId: null));
 
     /// <summary>
     /// Replaces the caller's meta. Of several updates within <see cref="PresenceHubOptions.UpdateInterval"/>, the first is published at
@@ -60,7 +78,7 @@ public class HubRooms<TMeta>
 
     /// <summary>
     /// Removes the caller from the room and its group at once, and ends its callbacks for the room. Does nothing if it is not in the room.
-    /// A user stays a member while another of their connections is in the room.
+    /// A user stays a member while another of their connections is open and in the room. One that is only in its leave grace ends too.
     /// </summary>
     public Task LeaveAsync(HubCallerContext connection, string room) => CallAsync(connection, room, client => client.LeaveAsync(room));
 
@@ -78,7 +96,7 @@ public class HubRooms<TMeta>
     /// <summary>
     /// Returns the room's members for your server's code, in the order of joining, without invisible ones. It has all updates that were
     /// made on this server. It checks no access and hides no blocked user, so call <see cref="ListAsync"/> for a list that goes to a
-    /// client. A room that does not exist is empty.
+    /// client. A room that does not exist is empty. In a state function of that room, it has the updates of all servers.
     /// </summary>
     public IReadOnlyList<RoomMember<TMeta>> List(string room) => Rooms.List(room);
 
@@ -92,9 +110,7 @@ public class HubRooms<TMeta>
     /// </remarks>
     /// <exception cref="HubException">The name is blank, too long or reserved, or the caller may not list the room.</exception>
     public Task<IReadOnlyList<RoomMember<TMeta>>> ListAsync(HubCallerContext connection, string room) =>
-        _presence.CallAsync(connection, (Rooms.TopicOf(room), null), () =>
-            ForPlayerAsync(room, () => ClientOf(connection).ListAsync(room))
-        );
+        Hub.CallAsync(connection, (Rooms.TopicOf(room), null), () => ForPlayerAsync(room, () => ClientOf(connection).ListAsync(room)));
 
     /// <summary>
     /// Returns the rooms that have a member or a state, ordered by name. It waits only while the node starts. It checks no access and hides
@@ -108,7 +124,22 @@ public class HubRooms<TMeta>
     /// you call <see cref="UnwatchRoomsAsync"/>. The list has all rooms, so check in your hub method whether the caller may see it.
     /// </summary>
     /// <exception cref="InvalidOperationException">The callback is not set.</exception>
-    public Task WatchRoomsAsync(HubCallerContext connection) => CallAsync(connection, room: "", client => client.WatchRoomsAsync());
+    public Task WatchRoomsAsync(HubCallerContext connection) => WatchRoomsAsync(connection, prefix: "", limit: int.MaxValue);
+
+    /// <summary>
+    /// Like <see cref="WatchRoomsAsync(HubCallerContext)"/>, for a part of the list. The callback runs only when that part has changed. A
+    /// connection watches one part at a time, so this call replaces its earlier one.
+    /// </summary>
+    /// <param name="prefix">The beginning of the rooms' names, compared ordinally. Empty for all rooms.</param>
+    /// <param name="limit">How many of those rooms the callback gets at most, in the order of their names. At least 1.</param>
+    /// <exception cref="ArgumentOutOfRangeException"><paramref name="limit"/> is less than 1.</exception>
+    /// <exception cref="InvalidOperationException">The callback is not set.</exception>
+    public Task WatchRoomsAsync(HubCallerContext connection, string prefix, int limit)
+    {
+        ArgumentNullException.ThrowIfNull(prefix);
+        ArgumentOutOfRangeException.ThrowIfLessThan(limit, 1);
+        return CallAsync(connection, room: "", client => client.WatchRoomsAsync(prefix, limit));
+    }
 
     /// <summary>Ends the caller's <c>OnRoomsChanged</c> callbacks. Does nothing if it does not watch the list of rooms.</summary>
     public Task UnwatchRoomsAsync(HubCallerContext connection) => CallAsync(connection, room: "", client => client.UnwatchRoomsAsync());
@@ -125,7 +156,10 @@ public class HubRooms<TMeta>
         RunAsync(room, async topic =>
         {
             Rooms.Tracker.Settings.CheckKey(memberId);
-            RemovalFilter[] filters = [new(topic, memberId, Owner: null), new(topic, Key: null, Owner.Connection(memberId).Id)];
+            List<RemovalFilter> filters = [new(topic, memberId, Owner: null), new(topic, Key: null, Owner.Connection(memberId).Id)];
+            var guestKey = MemberEntry.GuestKeyPrefix + memberId;
+            if (Encoding.UTF8.GetByteCount(guestKey) <= Rooms.Tracker.Settings.KeyBytesMax)
+                filters.Add(new(topic, guestKey, Owner: null));
             var removals = filters.Select(filter =>
                 Rooms.Tracker.RemoveMatchingAsync(filter, reason, disconnect: false, cancellationToken)
             );
@@ -135,33 +169,24 @@ public class HubRooms<TMeta>
     /// <summary>
     /// Bans a user from a room, as <see cref="Tracker.BanAsync"/> does from a topic. Their connections in that room are closed.
     /// </summary>
-    /// <param name="key">The member's <see cref="RoomMember{TMeta}.Key"/>. A guest has a new key after a page reload.</param>
+    /// <param name="key">The member's <see cref="RoomMember{TMeta}.Key"/>. A guest without a named ID has a new key after a reload.</param>
     /// <exception cref="HubException">The name, the key, the time or the reason is invalid.</exception>
     public Task BanAsync(string room, string key, TimeSpan time, string reason = "", CancellationToken cancellationToken = default) =>
         RunAsync(room, topic => Rooms.Tracker.BanAsync(key, time, reason, topic, cancellationToken));
 
     /// <summary>
-    /// Removes all members and viewers from a room, as <see cref="RemoveAsync"/> does, and discards its state. The next entry or update
-    /// opens the room afresh. One that arrives before the state is discarded waits for that, for 3 seconds at most.
+    /// Discards a room's state, and removes all members and viewers, as <see cref="RemoveAsync"/> does. A later <c>CreateAsync</c> or
+    /// <c>UpdateStateAsync</c> opens a new room of that name. An update or a close that began before this one does not affect that room.
     /// </summary>
     /// <param name="reason">For the removed clients. At most 256 bytes in UTF-8.</param>
     /// <exception cref="HubException">The name or the reason is invalid.</exception>
-    public Task CloseAsync(string room, string reason = "", CancellationToken cancellationToken = default) => RunAsync(room, async topic =>
-        {
-            // The members go first, so that no callback shows them an empty state. The token cannot stop the second step.
-            cancellationToken.ThrowIfCancellationRequested();
-            var removal = await Rooms
-                .Tracker.RemoveMatchingAsync(new(topic, Key: null, Owner: null), reason, disconnect: false, CancellationToken.None)
-                .ConfigureAwait(false);
-            if (Rooms.Kind.IdleTimeout is { } idleTimeout)
-                await Rooms.Tracker.RoomStates.CloseAsync(topic, idleTimeout, CancellationToken.None).ConfigureAwait(false);
-            return removal;
-        });
+    public Task CloseAsync(string room, string reason = "", CancellationToken cancellationToken = default) =>
+        RunAsync(room, topic => new RoomClose<TMeta>(Rooms, topic, onlyIfEmpty: topic == EmptyTopic).RunAsync(reason, cancellationToken));
 
     private protected async Task<DirectoryEntry[]> ReadDirectoryAsync(CancellationToken token)
     {
         await Rooms.Tracker.Ready.WaitAsync(token).ConfigureAwait(false);
-        return Rooms.Directory.List(HiddenKeys.None);
+        return Rooms.Directory.List();
     }
 
     /// <summary>
@@ -182,7 +207,7 @@ public class HubRooms<TMeta>
     }
 
     private Task<bool> CallAsync(HubCallerContext connection, string room, Func<RoomClient<TMeta>, Task> call) =>
-        _presence.CallAsync(connection, (Rooms.TopicOf(room), null), () => ForPlayerAsync(room, async () =>
+        Hub.CallAsync(connection, (Rooms.TopicOf(room), null), () => ForPlayerAsync(room, async () =>
             {
                 await call(ClientOf(connection)).ConfigureAwait(false);
                 return true;
@@ -202,7 +227,7 @@ public class HubRooms<TMeta>
 
     private RoomClient<TMeta> ClientOf(HubCallerContext connection)
     {
-        var client = _presence.Connections.OfAnyProtocol(connection);
+        var client = Hub.Connections.OfAnyProtocol(connection);
         return client.HubType == Rooms.Hub
             ? new(client, Rooms)
             : throw new InvalidOperationException(

@@ -15,6 +15,9 @@ internal sealed record MemberEntry(string Id, Presence Shown, Meta Meta, RoomPla
     /// <summary>Begins the key of a guest that has a client ID. A key that outlives the connection lets a reconnect supersede it.</summary>
     public const string ClientKeyPrefix = "presence-client:";
 
+    /// <summary>Begins the key of a guest whose ID the hub has named. It keeps such an ID from being taken for a user's.</summary>
+    public const string GuestKeyPrefix = "presence-guest:";
+
     public string Key => Shown.Key;
 
     public bool HasOnePresence { get; private init; } = true;
@@ -25,6 +28,9 @@ internal sealed record MemberEntry(string Id, Presence Shown, Meta Meta, RoomPla
     /// <summary>Whether each connection of the key is a member of its own.</summary>
     public static bool IsSplit(string key, bool isPerConnection) =>
         isPerConnection || key.StartsWith(ClientKeyPrefix, StringComparison.Ordinal);
+
+    /// <summary>Returns the ID of the member that has all connections of the key.</summary>
+    public static string IdOf(string key) => key.StartsWith(GuestKeyPrefix, StringComparison.Ordinal) ? key[GuestKeyPrefix.Length..] : key;
 
     /// <summary>Returns the members of one key: a single one, or one for each connection.</summary>
     public static MemberEntry[] AllOf(KeyPresences presences, bool isPerConnection) =>
@@ -45,7 +51,10 @@ internal sealed record MemberEntry(string Id, Presence Shown, Meta Meta, RoomPla
 
         // A presence without a place is the last of its second, and its meta loses.
         var lastTick = DateTimeOffset.FromUnixTimeSeconds(presence.SinceUnixSeconds + 1).UtcTicks - 1;
-        return new(id ?? presence.Key, presence, meta, place.IsSet ? place : new(lastTick, MetaSetAt: -1)) { HasEntered = place.IsSet };
+        return new(id ?? IdOf(presence.Key), presence, meta, place.IsSet ? place : new(lastTick, MetaSetAt: -1))
+        {
+            HasEntered = place.IsSet,
+        };
     }
 
     public static int CompareOrder(MemberEntry one, MemberEntry other) =>

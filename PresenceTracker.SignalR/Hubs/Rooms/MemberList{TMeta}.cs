@@ -28,6 +28,9 @@ internal sealed class MemberList<TMeta>(string name, string topicName, bool isPe
     /// <summary>This node's connections in the room.</summary>
     public ConcurrentDictionary<RoomMembership<TMeta>, bool> Memberships => field ?? LazyInitializer.EnsureInitialized(ref field, NewSet);
 
+    /// <summary>Null until the room's state first changes. Only the actor that publishes states uses it.</summary>
+    public StateThrottle? StateChanges { get; set; }
+
     /// <returns>An array, because MessagePack cannot serialize every kind of list.</returns>
     public static IReadOnlyList<RoomMember<TMeta>> Without(IReadOnlyList<RoomMember<TMeta>> members, HiddenKeys hidden) =>
         hidden.IsEmpty ? members : members.Where(member => !hidden.Contains(member.Key)).ToArray();
@@ -44,25 +47,10 @@ internal sealed class MemberList<TMeta>(string name, string topicName, bool isPe
         return candidates.Count == 0 ? null : MemberEntry.AllOf(candidates, isPerConnection)[0];
     }
 
-    /// <summary>Returns the member with each other meta of its connections. It gets one of those when its latest tab closes.</summary>
-    public IEnumerable<RoomMember<TMeta>> FallbacksOf(TopicView topic, RoomMember<TMeta> member)
-    {
-        var presences = topic.GetByKey(member.Key);
-        if (presences.Count == 1 || MemberEntry.IsSplit(member.Key, isPerConnection))
-            return [];
-
-        var shown = MemberEntry.AllOf(presences, isPerConnection)[0];
-        return presences
-            .Select(presence => MemberEntry.Of(presence, isPerConnection))
-            .Where(entry => !entry.HasSameMeta(shown))
-            .Select(Read)
-            .OfType<RoomMember<TMeta>>();
-    }
-
     /// <returns>Null if the meta has another type. Other code can track anything in the room's topic.</returns>
     public RoomMember<TMeta>? Read(MemberEntry entry)
     {
-        if (entry.Meta.TryAs<TMeta>(out var meta))
+        if (serializer.TryRead(entry.Meta, out var meta))
             return new(name, entry.Id, entry.Key, meta);
 
         try

@@ -9,6 +9,8 @@ internal sealed record EnterRoomCall(IRoomRules Rules, string Key, Meta Meta, Fe
 
     public bool IsUnlisted { get; init; }
 
+    public bool IsGuest { get; init; }
+
     /// <summary>Whether <see cref="Meta"/> is that of the caller's listed member. See <see cref="SeatKeptException"/>.</summary>
     public bool HasListedMeta { get; init; }
 
@@ -32,7 +34,7 @@ internal sealed record EnterRoomCall(IRoomRules Rules, string Key, Meta Meta, Fe
             Meta = Meta,
             MetaSetAt = MetaSetAt,
             IsUnlisted = IsUnlisted,
-            IsGuest = Key == slot.Core.Owner!.ConnectionId || MemberEntry.IsSplit(Key, isPerConnection: false),
+            IsGuest = IsGuest,
             List = Membership,
             JoinedWith = FeedKind.None,
             HasClientJoined = true,
@@ -52,6 +54,20 @@ internal sealed record UpdateRoomCall(string Room, Meta Meta, long MetaSetAt) : 
                 $"This connection is not in the room '{Room}'. Enter it first.",
                 PresenceErrorCode.NotJoined
             );
+}
+
+/// <summary>Takes over the meta that another connection of the member has set, unless this one has set a later one.</summary>
+internal sealed record AdoptMetaCall(Meta Meta, long MetaSetAt) : SessionCall
+{
+    public override Change Plan(Slot slot)
+    {
+        var spec = slot.Grant?.Spec;
+        var ownSetAt = slot.DeferredUpdate?.MetaSetAt ?? spec?.MetaSetAt;
+        if (spec?.Room is null || ownSetAt >= MetaSetAt)
+            return new(spec);
+
+        return new(spec with { Meta = Meta, MetaSetAt = MetaSetAt }, Write: PresenceWrite.Update) { AuthorizedMeta = Meta };
+    }
 }
 
 internal sealed record LeaveRoomCall : TopicCall

@@ -9,22 +9,32 @@ internal sealed class RoomClient<TMeta>(HubClient client, RoomRegistry<TMeta> ro
     // No topic is empty, so no other reader of a hub connection has this slot.
     private static readonly SlotId DirectorySlot = new(SlotKind.Reader);
 
-    public async Task EnterAsync(string room, TMeta meta, bool isUnlisted)
+    /// <param name="guestId">The member ID of a caller without a user ID; null for its connection ID.</param>
+    public async Task EnterAsync(string room, TMeta meta, bool isUnlisted, string? guestId)
     {
         rooms.CheckName(room);
-        await rooms.WaitWhileClosingAsync(room, client.Aborted).ConfigureAwait(false);
-        var key = MembershipIn(room)?.Key ?? client.Caller.UserId ?? GuestKey();
+        var key = KeyIn(room, guestId);
         rooms.Tracker.Settings.CheckKey(key);
-        var source = new FeedSource((_, _) => rooms.OpenAsync(client, room, key));
-        var call = new EnterRoomCall(rooms, key, Serialize(meta), source) { MetaSetAt = NextMetaTime(room, key), IsUnlisted = isUnlisted };
+
+        // The hub may have checked a password, which is no ticket for the next room of that name.
+        var generation = rooms.Tracker.RoomStates.GenerationOf(rooms.ValueOf(rooms.TopicOf(room)));
+        var source = new FeedSource((_, _) => rooms.OpenAsync(client, room, key, generation));
+        var call = new EnterRoomCall(rooms, key, Serialize(meta), source)
+        {
+            MetaSetAt = NextMetaTime(room, key),
+            IsUnlisted = isUnlisted,
+            IsGuest = key == GuestKey() || key.StartsWith(MemberEntry.GuestKeyPrefix, StringComparison.Ordinal),
+        };
         var membership = (RoomMembership<TMeta>)((Grant)(await EnterOrKeepSeatAsync(room, call).ConfigureAwait(false))!).List!;
         try
         {
             await membership.JoinedGroup.ConfigureAwait(false);
+            if (!isUnlisted)
+                await rooms.NoteMemberAsync(membership.Room.Topic).ConfigureAwait(false);
         }
         catch
         {
-            // Otherwise the caller would be listed, but miss the room's messages.
+            // Otherwise the caller would be listed after a failed call, and might miss the room's messages.
             await LeaveAsync(room).ConfigureAwait(false);
             throw;
         }
@@ -48,20 +58,26 @@ internal sealed class RoomClient<TMeta>(HubClient client, RoomRegistry<TMeta> ro
 
     public async Task LeaveAsync(string room)
     {
-        var callbacks = MembershipIn(room)?.Callbacks;
+        var membership = MembershipIn(room);
+        if (membership is not null)
+            await membership.PublishDeferredAsync().ConfigureAwait(false);
         await CallAsync(room, new LeaveRoomCall()).ConfigureAwait(false);
+        if (membership is null)
+            return;
+
+        await MemberTabs<TMeta>.EndClosedAsync(rooms.Tracker, client.Session.Registry.Connections.Open, membership).ConfigureAwait(false);
 
         // A write that has begun must not follow the method's result.
-        if (callbacks is not null)
+        if (membership.Callbacks is { } callbacks)
             await callbacks.Runner.EndAsync().WaitAsync(client.Aborted).ConfigureAwait(false);
     }
 
-    public RoomMember<TMeta>? Find(string room) => UnlessViewer(client.Presences.GrantOf(rooms.TopicOf(room)))?.Current();
+    public RoomMember<TMeta>? Find(string room) => IfMember(client.Presences.GrantOf(rooms.TopicOf(room)))?.Current();
 
     public RoomMember<TMeta>? FindLatest() =>
         client
             .Session.Driver.Read(core =>
-                core.Slots.Values.Select(slot => UnlessViewer(slot.Grant))
+                core.Slots.Values.Select(slot => IfMember(slot.Grant))
                     .OfType<RoomMembership<TMeta>>()
                     .MaxBy(membership => membership.Number)
             )
@@ -84,7 +100,7 @@ internal sealed class RoomClient<TMeta>(HubClient client, RoomRegistry<TMeta> ro
         return MemberList<TMeta>.Without(members, client.Session.HiddenKeys.Current);
     }
 
-    public async Task WatchRoomsAsync()
+    public async Task WatchRoomsAsync(string prefix, int limit)
     {
         var callback = rooms.Kind.OnRoomsChanged
             ?? throw new InvalidOperationException("WatchRoomsAsync needs a callback. Set OnRoomsChanged in AddPresenceRooms.");
@@ -94,6 +110,10 @@ internal sealed class RoomClient<TMeta>(HubClient client, RoomRegistry<TMeta> ro
             (_, _) =>
                 Task.FromResult<ITopicFollower>(
                     new DirectoryWatcher(rooms.Directory, client.Session, rooms.NewRunner(client, ""), callback)
+                    {
+                        Prefix = prefix,
+                        Limit = limit,
+                    }
                 )
         )
         {
@@ -108,8 +128,20 @@ internal sealed class RoomClient<TMeta>(HubClient client, RoomRegistry<TMeta> ro
     public Task UnwatchRoomsAsync() => client.Session.CallAsync(DirectorySlot, new UnsubscribeCall());
 
     // Hubs use Find to check that the caller may act in the room.
-    private static RoomMembership<TMeta>? UnlessViewer(Grant? grant) =>
-        grant is { Spec.IsUnlisted: false } ? grant.List as RoomMembership<TMeta> : null;
+    private static RoomMembership<TMeta>? IfMember(Grant? grant) =>
+        grant is { Spec.IsUnlisted: false, List: RoomMembership<TMeta> { IsClosed: false } membership } ? membership : null;
+
+    private string KeyIn(string room, string? guestId)
+    {
+        if (guestId is null || client.Caller.UserId is not null)
+            return MembershipIn(room)?.Key ?? client.Caller.UserId ?? GuestKey();
+
+        if (string.IsNullOrWhiteSpace(guestId))
+            throw Refusal.Invalid("The guest ID is empty. Pass an ID that the guest keeps when it reconnects.").ToException();
+        if (rooms.Tracker.List(rooms.TopicOf(room)).Contains(guestId))
+            throw Refusal.Invalid("The guest ID belongs to another member of this room. Choose another.").ToException();
+        return MemberEntry.GuestKeyPrefix + guestId;
+    }
 
     private async Task<object?> EnterOrKeepSeatAsync(string room, EnterRoomCall call)
     {

@@ -3,6 +3,8 @@ namespace PresenceTracker.SignalR.Hubs.Rooms;
 /// <summary>Rewords the rejections that a player can cause without doing anything wrong. A player knows no topics or options.</summary>
 internal static class RoomErrors
 {
+    public static Refusal Closed { get; } = SessionRegistry.Kicked("The room has been closed.");
+
     /// <returns>Null if the original message suits. Otherwise the log has the details.</returns>
     public static PresenceRefusedException? ForPlayer(PresenceException rejected, string room, RoomLog log)
     {

@@ -9,9 +9,15 @@ internal sealed record RoomKind<TMeta>(HubRoomOptions Options, Func<RoomView<TMe
     /// <summary>Null if the rooms have no state.</summary>
     public TimeSpan? IdleTimeout { get; init; }
 
+    /// <summary>Whether the rooms have a callback for being empty, which needs a record that they had members.</summary>
+    public bool NotesMembers { get; init; }
+
+    /// <summary>False if the rooms have neither a state nor a rule, and so wait for no other node.</summary>
+    public bool HasDecisions => IdleTimeout is not null || Admit is not null;
+
     public Func<HubRecipient, HubRoom<TMeta>, Task>? OnChanged { get; init; }
 
     public Func<HubRoom<TMeta>, TMeta, PresenceAccess>? Admit { get; init; }
 
-    public Func<HubRecipient, DirectoryEntry[], Task>? OnRoomsChanged { get; init; }
+    public Func<HubRecipient, IReadOnlyList<DirectoryEntry>, Task>? OnRoomsChanged { get; init; }
 }

@@ -15,6 +15,24 @@ internal sealed partial class RoomLog(ILogger logger, string hub, TimeProvider t
             LogUnreadable(what, LogText.Escape(room), hub, LogText.Escape((failure as JsonException)?.Path ?? "$"), failure.GetType().Name);
     }
 
+    public void UnreadableProperties(string room, string properties)
+    {
+        if (_throttle.ShouldLog(nameof(UnreadableProperties)))
+            LogUnreadableProperties(LogText.Escape(room), hub, LogText.Escape(properties));
+    }
+
+    public void CallbackFailed(string callback, string room, int attempt, int attemptsMax, Exception failure)
+    {
+        if (attempt == attemptsMax || _throttle.ShouldLog(callback))
+            LogCallbackFailed(failure, callback, LogText.Escape(room), hub, attempt, attemptsMax);
+    }
+
+    public void SchedulingFailed(string room, Exception failure)
+    {
+        if (_throttle.ShouldLog(nameof(SchedulingFailed)))
+            LogSchedulingFailed(failure, LogText.Escape(room), hub);
+    }
+
     public void LimitReached(string room, LimitExceededException limit)
     {
         if (_throttle.ShouldLog(limit.Limit))
@@ -32,4 +50,18 @@ internal sealed partial class RoomLog(ILogger logger, string hub, TimeProvider t
 
     [LoggerMessage(3051, LogLevel.Warning, "Rejected a call for room {Room} of hub {Hub}: {Limit}")]
     private partial void LogLimitReached(string room, string hub, string limit);
+
+    [LoggerMessage(
+        3052,
+        LogLevel.Warning,
+        "Failed to read part of the state of room {Room} of hub {Hub}. These properties do not match the type, and have their default "
+            + "values on this server: {Properties}"
+    )]
+    private partial void LogUnreadableProperties(string room, string hub, string properties);
+
+    [LoggerMessage(3053, LogLevel.Error, "The {Callback} callback for room {Room} of hub {Hub} failed in attempt {Attempt} of {Attempts}")]
+    private partial void LogCallbackFailed(Exception exception, string callback, string room, string hub, int attempt, int attempts);
+
+    [LoggerMessage(3054, LogLevel.Error, "Failed to check whether a callback for room {Room} of hub {Hub} is due. It will be retried")]
+    private partial void LogSchedulingFailed(Exception exception, string room, string hub);
 }

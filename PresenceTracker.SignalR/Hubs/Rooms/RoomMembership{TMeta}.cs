@@ -1,4 +1,5 @@
 using PresenceTracker.Owners;
+using PresenceTracker.Protocol.Rooms;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs.Clients;
 
@@ -11,11 +12,17 @@ namespace PresenceTracker.SignalR.Hubs.Rooms;
 internal sealed class RoomMembership<TMeta>(RoomRegistry<TMeta> rooms, MemberList<TMeta> room, HubClient client, string key)
     : ITopicFollower
 {
+    // The closing node removes the members with its reason, and waits up to a second for a silent node first.
+    private static readonly TimeSpan RemovalWait = TimeSpan.FromSeconds(2);
+
     private readonly Owner.ConnectionOwner _owner = client.Session.Driver.Core.Owner!;
     private volatile AuthorizerAnswer? _written;
     private volatile bool _hasDeferred;
     private TaskCompletionSource<Task>? _ending;
     private int _returns;
+
+    // Stays set if this node forgets the tombstone.
+    private volatile bool _isClosed;
 
     public MemberList<TMeta> Room => room;
 
@@ -23,6 +30,9 @@ internal sealed class RoomMembership<TMeta>(RoomRegistry<TMeta> rooms, MemberLis
 
     /// <summary>Higher for a later entry.</summary>
     public long Number { get; init; }
+
+    /// <summary>The room as this node knew it when the entry began. A close with a later stamp ends this membership.</summary>
+    public long Generation { get; init; }
 
     /// <summary>Null if the application has no callback.</summary>
     public RoomSubscriber<TMeta>? Callbacks { get; set; }
@@ -36,11 +46,69 @@ internal sealed class RoomMembership<TMeta>(RoomRegistry<TMeta> rooms, MemberLis
     public DeferredUpdate? Deferred =>
         _hasDeferred ? client.Session.Driver.Read(core => core.Slots.GetValueOrDefault(SlotId.OfTopic(room.Topic))?.DeferredUpdate) : null;
 
-    public string MemberId => MemberEntry.IsSplit(key, room.IsPerConnection) ? _owner.ConnectionId : key;
+    public string MemberId => MemberEntry.IsSplit(key, room.IsPerConnection) ? _owner.ConnectionId : MemberEntry.IdOf(key);
+
+    public string OwnerId => _owner.Id;
+
+    /// <summary>Whether the room that the connection has entered has been closed.</summary>
+    public bool IsClosed => ReadValue() is null;
 
     private Tracker Tracker => rooms.Tracker;
 
     public void OnUpdating() => _hasDeferred = true;
+
+    public bool Owns(Presence presence) => presence.IsOwnedBy(_owner.Id);
+
+    /// <summary>Returns the room's current value; null if the room that the connection has entered has been closed.</summary>
+    public RoomValue? ReadValue()
+    {
+        var value = rooms.ValueOf(room.Topic);
+        return _isClosed || value.ClosedAt > Generation ? null : value;
+    }
+
+    public void OnRoomClosed()
+    {
+        _isClosed = true;
+        Tracker.Background.Observe(nameof(HubRooms<>), RevokeUnlessRemovedAsync());
+    }
+
+    /// <summary>Returns the presence that the attempt is about to write, for the decisions that come before it is published.</summary>
+    public RoomPresence SeatFor(Attempt attempt, TopicView members)
+    {
+        var now = Tracker.SystemClock.GetUtcNow();
+        var joinedAt = FindSeat(members)?.Place.JoinedAt ?? room.NextJoinTime(members, now);
+        var place = new RoomPlace(joinedAt, attempt.Change.Next!.MetaSetAt, AdmittedAt: now.UtcTicks);
+        var connection = client.Session.HasClientId ? client.Session.Logins.ClaimFor(key).Attempt : default;
+        return new(key, _owner.Id, attempt.Answer.Meta, place, connection, now.ToUnixTimeSeconds());
+    }
+
+    /// <summary>Returns the connection's listed presence with a deferred update; null if it is not listed, or has a later meta.</summary>
+    public RoomPresence? WithUpdate(DeferredUpdate update, TopicView topic)
+    {
+        if (update.Answer is null || topic.GetByKey(key).OwnedBy(_owner.Id) is not [var listed, ..])
+            return null;
+
+        var place = listed.Place with { MetaSetAt = update.MetaSetAt };
+        return update.MetaSetAt > listed.Place.MetaSetAt ? RoomPresence.Of(listed) with { Meta = update.Answer.Meta, Place = place } : null;
+    }
+
+    /// <summary>The session drops a deferred update when the connection leaves or ends, but the member can outlast that.</summary>
+    public async Task PublishDeferredAsync()
+    {
+        var outlastsConnection = MemberId != _owner.ConnectionId;
+        if (outlastsConnection && Deferred is { } update && WithUpdate(update, Tracker.List(room.Topic)) is { } updated)
+            await Tracker.UpdateWithPlaceAsync(room.Topic, key, _owner, updated.Meta, updated.Place).ConfigureAwait(false);
+    }
+
+    /// <summary>Takes over the meta of another connection of the member.</summary>
+    public async Task AdoptAsync(Presence latest)
+    {
+        OnUpdating();
+
+        // It fails only if this connection's presence has ended, and is then no longer needed.
+        Task adopting = client.Session.CallAsync(SlotId.OfTopic(room.Topic), new AdoptMetaCall(latest.Meta, latest.Place.MetaSetAt));
+        await adopting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     /// <summary>Returns the connection's member, or else that of the client's earlier connection, which this one supersedes.</summary>
     public MemberEntry? FindSeat(TopicView topic)
@@ -87,11 +155,9 @@ internal sealed class RoomMembership<TMeta>(RoomRegistry<TMeta> rooms, MemberLis
         // An update that is published between the two reads is then in the topic.
         var deferred = Deferred;
         var topic = Tracker.List(room.Topic);
-        return IsLatest(deferred, topic) ? MemberWith(deferred!.Answer!.Meta) : MemberIn(topic);
+        var listedSetAt = room.Find(topic, key, _owner.Id)?.Place.MetaSetAt ?? 0;
+        return deferred?.Answer is { } answer && deferred.MetaSetAt > listedSetAt ? MemberWith(answer.Meta) : MemberIn(topic);
     }
-
-    public bool IsLatest(DeferredUpdate? update, TopicView topic) =>
-        update?.Answer is not null && update.MetaSetAt > (room.Find(topic, key, _owner.Id)?.Place.MetaSetAt ?? 0);
 
     public RoomMember<TMeta> MemberIn(TopicView topic) =>
         (room.Find(topic, key, _owner.Id) is { } listed ? room.Read(listed) : null) ?? MemberWith(_written!.Meta);
@@ -107,7 +173,12 @@ internal sealed class RoomMembership<TMeta>(RoomRegistry<TMeta> rooms, MemberLis
 
     public bool IsListedIn(TopicView topic) => topic.GetByKey(key).OwnedBy(_owner.Id).Count > 0;
 
-    public void Start() => Callbacks?.Start();
+    public void Start()
+    {
+        if (IsClosed)
+            OnRoomClosed();
+        Callbacks?.Start();
+    }
 
     public Task EndAsync()
     {
@@ -133,9 +204,21 @@ internal sealed class RoomMembership<TMeta>(RoomRegistry<TMeta> rooms, MemberLis
         await Task.WhenAll(
                 Callbacks?.EndAsync() ?? Task.CompletedTask,
                 _written is null || staysInGroup ? Task.CompletedTask : LeaveGroupAsync(),
-                endsGrace ? Tracker.UntrackAsync(room.Topic, key, _owner) : Task.CompletedTask
+                endsGrace ? Tracker.UntrackAsync(room.Topic, key, _owner) : Task.CompletedTask,
+                client.Session.Driver.Core.IsDisconnected ? PublishDeferredAsync() : Task.CompletedTask
             )
             .ConfigureAwait(false);
+    }
+
+    // The closing node may have failed, or its removal may have preceded this entry on a node that learned of the close late.
+    private async Task RevokeUnlessRemovedAsync()
+    {
+        await Task.Delay(RemovalWait, Tracker.SystemClock).ConfigureAwait(false);
+        client.Session.Driver.Post(core =>
+        {
+            if (core.Slots.GetValueOrDefault(SlotId.OfTopic(room.Topic))?.Grant?.List == this)
+                core.Revoke(spec => spec.Room is not null && spec.Topic == room.Topic, RoomErrors.Closed);
+        });
     }
 
     // Async, so that a backplane that throws at once fails the task and not the write.

@@ -1,7 +1,9 @@
 using System.Text;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
+using PresenceTracker.Lobbies;
 using PresenceTracker.Protocol.Rooms;
+using PresenceTracker.Protocol.Rooms.Decisions;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs.Clients;
 using PresenceTracker.SignalR.Hubs.UserTracking;
@@ -15,9 +17,13 @@ namespace PresenceTracker.SignalR.Hubs.Rooms;
 /// </summary>
 internal sealed class RoomRegistry<TMeta> : IRoomRules
 {
+    // A room with a rule and no state keeps only its latest seats, and its close.
+    private static readonly TimeSpan IdleTimeoutWithoutState = TimeSpan.FromMinutes(2);
+
     private readonly SharedByKey<string, MemberList<TMeta>> _lists = new();
     private readonly IServiceProvider _services;
     private readonly TopicFeeds _feeds;
+    private readonly SessionRegistry _sessions;
     private readonly UserTrackingLog _callbackLog;
     private long _lastMembership;
 
@@ -34,8 +40,14 @@ internal sealed class RoomRegistry<TMeta> : IRoomRules
         _feeds = services.GetRequiredService<TopicFeeds>();
         Serializer = new(Tracker, "meta");
         Directory = new(Tracker, kind.Options, hasStates: kind.IdleTimeout is not null);
-        if (kind.IdleTimeout is not null)
-            Tracker.RoomStates.Changed += OnStateChanged;
+        _sessions = services.GetRequiredService<SessionRegistry>();
+        _sessions.Connections.Open.Start();
+        Tracker.RoomStates.PresencesChanged += OnPresencesChanged;
+        if (kind.HasDecisions)
+        {
+            Tracker.RoomStates.Changed += OnRoomChanged;
+            Tracker.RoomStates.AddDeferredUpdates(WithDeferredUpdates);
+        }
     }
 
     public Type Hub { get; }
@@ -56,11 +68,39 @@ internal sealed class RoomRegistry<TMeta> : IRoomRules
 
     public string TopicOf(string? room) => Prefix + room;
 
-    public RoomValue StateOf(string topic) => Kind.IdleTimeout is null ? RoomValue.None : Tracker.RoomStates[topic];
+    public bool HasTopic(string topic) => topic.StartsWith(Prefix, StringComparison.Ordinal);
 
-    /// <summary>Waits until a close that has removed the room's members has discarded its state too.</summary>
-    public Task WaitWhileClosingAsync(string room, CancellationToken token) =>
-        Kind.IdleTimeout is null ? Task.CompletedTask : Tracker.RoomStates.Closes.WaitAsync(TopicOf(room), token);
+    public string NameOf(string topic) => topic[Prefix.Length..];
+
+    public RoomValue ValueOf(string topic) => Kind.HasDecisions ? Tracker.RoomStates[topic] : RoomValue.None;
+
+    /// <inheritdoc cref="RoomStates.GenerationOf"/>
+    public async ValueTask<long> GetGenerationAsync(string topic, CancellationToken token)
+    {
+        await Tracker.Ready.WaitAsync(token).ConfigureAwait(false);
+        return Tracker.RoomStates.GenerationOf(ValueOf(topic));
+    }
+
+    /// <inheritdoc cref="RoomStates.DecideAsync"/>
+    public Task<IDisposable?> DecideAsync(
+        string topic,
+        Func<RoomTurn, RoomDecision> decide,
+        CancellationToken token,
+        long generation = long.MaxValue,
+        bool mayIgnoreMembers = false
+    ) => Tracker.RoomStates.DecideAsync(topic, Kind.IdleTimeout ?? IdleTimeoutWithoutState, generation, mayIgnoreMembers, decide, token);
+
+    /// <summary>Records that the room has a member, so that even a short visit ends in the callback for an empty room.</summary>
+    public async Task NoteMemberAsync(string topic)
+    {
+        if (Kind.NotesMembers && ValueOf(topic).Duties.Occupancy != RoomOccupancy.Occupied)
+            await DecideAsync(topic, Decide, CancellationToken.None).ConfigureAwait(false);
+
+        static RoomDecision Decide(RoomTurn turn) =>
+            turn.Value.Duties.FindNext(passedDueAt: null, turn.ReadMembers().MetaCount > 0, isBusy: true) is { } note
+                ? new RoomDecision.SetDuties(turn.Value.Duties.Begin(note, runner: 0))
+                : new RoomDecision.Keep();
+    }
 
     public CallbackRunner NewRunner(HubClient client, string topic) => new(client, topic, _services, _callbackLog);
 
@@ -78,33 +118,26 @@ internal sealed class RoomRegistry<TMeta> : IRoomRules
         Tracker.Settings.CheckTopic(TopicOf(room));
     }
 
-    /// <summary>Includes the updates that this node has accepted, and has yet to publish.</summary>
+    /// <summary>Includes the updates that this node has yet to publish. In a state function or a rule, those of all nodes.</summary>
     public RoomMember<TMeta>[] List(string room)
     {
         ArgumentNullException.ThrowIfNull(room);
-
-        // An update that is published between the two reads is then in the topic.
-        var local = _lists.Find(room)?.Memberships.Select(entry => (Membership: entry.Key, Update: entry.Key.Deferred)) ?? [];
-        var deferred = local.Where(each => each.Update is not null).OrderBy(each => each.Update!.MetaSetAt).ToList();
-        var topic = Tracker.List(TopicOf(room));
-        var members = MembersOf(room, topic);
-        if (deferred.Count == 0)
-            return members;
-
-        Dictionary<string, RoomMember<TMeta>> updated = [];
-        foreach (var (membership, update) in deferred.Where(each => each.Membership.IsLatest(each.Update, topic)))
-            updated[membership.MemberId] = membership.MemberWith(update!.Answer!.Meta);
-        return Array.ConvertAll(members, member => updated.GetValueOrDefault(member.Id, member));
+        var topic = TopicOf(room);
+        return MembersOf(room, PendingDecision.MembersInTurn(topic) ?? WithDeferredUpdates(topic) ?? Tracker.List(topic));
     }
 
     public RoomMember<TMeta>[] MembersOf(string room, TopicView topic) => (_lists.Find(room) ?? NewList(room)).MembersOf(topic);
 
     /// <summary>Creates what a connection has in a room. It does nothing until its presence is written.</summary>
-    public async Task<ITopicFollower> OpenAsync(HubClient client, string room, string key)
+    public async Task<ITopicFollower> OpenAsync(HubClient client, string room, string key, long generation)
     {
         var feed = Kind.OnChanged is null ? null : await _feeds.AcquireAsync(TopicOf(room)).ConfigureAwait(false);
         var list = _lists.Acquire(room, () => NewList(room));
-        var membership = new RoomMembership<TMeta>(this, list, client, key) { Number = Interlocked.Increment(ref _lastMembership) };
+        var membership = new RoomMembership<TMeta>(this, list, client, key)
+        {
+            Number = Interlocked.Increment(ref _lastMembership),
+            Generation = generation,
+        };
         if (feed is not null)
             membership.Callbacks = new RoomSubscriber<TMeta>(feed, client, this, membership);
         list.Memberships[membership] = true;
@@ -125,11 +158,13 @@ internal sealed class RoomRegistry<TMeta> : IRoomRules
             throw Serializer.Unreadable();
     }
 
-    // A connection ID comes back only if SignalR resumes the connection.
-    public TimeSpan? LeaveGraceOf(ClientSession session, SubscriptionSpec spec) =>
-        (Kind.Options.MemberPerConnection || spec.IsGuest) && !HubSocket.HasStatefulReconnect(((HubClient)session.Client).Connection)
-            ? TimeSpan.Zero
-            : null;
+    public TimeSpan? LeaveGraceOf(ClientSession session, SubscriptionSpec spec)
+    {
+        // A connection ID comes back only if SignalR resumes the connection.
+        var isConnection = MemberEntry.IsSplit(spec.Key!, Kind.Options.MemberPerConnection) || spec.Key == spec.Owner!.ConnectionId;
+        var canReturn = !isConnection || HubSocket.HasStatefulReconnect(((HubClient)session.Client).Connection);
+        return canReturn ? Kind.Options.LeaveGrace : TimeSpan.Zero;
+    }
 
     // An invisible member has no seat, so it needs none to resume, and needs one to turn visible.
     public async ValueTask<IDisposable?> AdmitAsync(
@@ -140,9 +175,7 @@ internal sealed class RoomRegistry<TMeta> : IRoomRules
     ) =>
         Kind.Admit is null || attempt.Change.Next!.IsUnlisted || (attempt.Answer.IsInvisible && attempt.Call is not EnterRoomCall)
             ? null
-            : await new RoomAdmission<TMeta>(this, MembershipOf(attempt, opened), session.Registry.Time)
-                .RunAsync(attempt, token)
-                .ConfigureAwait(false);
+            : await new RoomAdmission<TMeta>(this, MembershipOf(attempt, opened), attempt).RunAsync(token).ConfigureAwait(false);
 
     public RoomPlace OnWriting(Attempt attempt) =>
         MembershipOf(attempt, attempt.Preparation?.List)
@@ -151,7 +184,7 @@ internal sealed class RoomRegistry<TMeta> : IRoomRules
     public async Task ReportRemovedAsync(ClientSession session, string topic, Refusal reason)
     {
         var runner = NewRunner((HubClient)session.Client, topic);
-        await runner.CallAsync(Kind.Options.OnRemoved, new RoomRemoval(topic[Prefix.Length..], reason.Message)).ConfigureAwait(false);
+        await runner.CallAsync(Kind.Options.OnRemoved, new RoomRemoval(NameOf(topic), reason.Message)).ConfigureAwait(false);
         await runner.FlushAsync().ConfigureAwait(false);
         await runner.EndAsync().ConfigureAwait(false);
     }
@@ -159,14 +192,58 @@ internal sealed class RoomRegistry<TMeta> : IRoomRules
     private static RoomMembership<TMeta> MembershipOf(Attempt attempt, ITopicFollower? opened) =>
         (RoomMembership<TMeta>)(opened ?? attempt.Before!.List!);
 
-    private void OnStateChanged(string topic)
+    private static void ReportState(MemberList<TMeta> list)
     {
-        if (!topic.StartsWith(Prefix, StringComparison.Ordinal) || _lists.Find(topic[Prefix.Length..]) is not { } list)
-            return;
-
         foreach (var (membership, _) in list.Memberships)
             membership.Callbacks?.OnStateChanged();
     }
+
+    /// <returns>Null unless this node has a connection in that room.</returns>
+    private MemberList<TMeta>? FindList(string topic) => HasTopic(topic) ? _lists.Find(NameOf(topic)) : null;
+
+    /// <returns>Null if no update of a member waits for the end of its interval.</returns>
+    private TopicView? WithDeferredUpdates(string topic)
+    {
+        var local = FindList(topic)?.Memberships.Select(entry => (Membership: entry.Key, Update: entry.Key.Deferred)) ?? [];
+        var deferred = local.Where(each => each.Update is not null).ToList();
+        if (deferred.Count == 0)
+            return null;
+
+        // Read second, so that it has an update that is published in between.
+        var listed = Tracker.List(topic);
+        var editor = new TopicEditor();
+        editor.Begin(listed);
+        foreach (var (membership, update) in deferred)
+            membership.WithUpdate(update!, listed)?.AddTo(editor, topic, Tracker.Node.StartedAs);
+        return editor.Complete(listed.Version);
+    }
+
+    private void OnPresencesChanged(TopicDiff diff)
+    {
+        if (FindList(diff.Topic) is { } list)
+            MemberTabs<TMeta>.ShareLatestMetas(Tracker, list, diff);
+    }
+
+    private void OnRoomChanged(string topic, RoomValue before, RoomValue after)
+    {
+        if (FindList(topic) is not { } list)
+            return;
+
+        if (after.ClosedAt > before.ClosedAt)
+        {
+            foreach (var (membership, _) in list.Memberships.Where(entry => entry.Key.IsClosed))
+                membership.OnRoomClosed();
+        }
+
+        if (before.HasSameState(after))
+            return;
+
+        list.StateChanges ??= new(_sessions.Time, StateInterval, () => ReportState(list));
+        list.StateChanges.OnChanged();
+    }
+
+    private TimeSpan StateInterval() =>
+        TimeSpan.FromTicks(Math.Max(_sessions.Options.UpdateInterval.Ticks, _sessions.Shedding.Interval.Ticks));
 
     private MemberList<TMeta> NewList(string room) => new(room, TopicOf(room), Kind.Options.MemberPerConnection, Serializer, Log);
 }

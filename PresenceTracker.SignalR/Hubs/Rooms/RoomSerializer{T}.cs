@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -11,6 +12,8 @@ internal sealed class RoomSerializer<T>(Tracker tracker, string what)
     // During a deployment, the servers write different versions of the type.
     private JsonSerializerOptions LenientOptions =>
         field ??= CreateLenient(tracker.WithJsonOptions(Meta.Empty).JsonOptions ?? ApplicationJson.Options);
+
+    public bool TryRead(Meta json, [NotNullWhen(true)] out T? value) => tracker.WithJsonOptions(json).TryAs(out value);
 
     /// <exception cref="PresenceException">The value is not a JSON object, or other servers would read another value.</exception>
     public Meta Serialize(T value)
@@ -45,6 +48,7 @@ internal sealed class RoomSerializer<T>(Tracker tracker, string what)
     private static JsonSerializerOptions CreateLenient(JsonSerializerOptions options) =>
         new(options)
         {
+            Converters = { new StrictUnions(options) },
             RespectRequiredConstructorParameters = false,
             RespectNullableAnnotations = false,
             TypeInfoResolver = options.TypeInfoResolver!.WithAddedModifier(static type =>

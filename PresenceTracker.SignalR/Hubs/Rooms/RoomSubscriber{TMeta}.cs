@@ -21,7 +21,7 @@ internal sealed class RoomSubscriber<TMeta>(TopicFeed feed, HubClient client, Ro
 
     // Only the loop of the callbacks uses these.
     private TopicView _current = null!;
-    private (TopicView Topic, HiddenKeys Hidden, RoomValue State, int Returns) _reported;
+    private Reported _reported;
 
     /// <summary>The argument of the last callback that has ended; null before that.</summary>
     public HubRoom<TMeta>? Latest => _latest;
@@ -36,8 +36,9 @@ internal sealed class RoomSubscriber<TMeta>(TopicFeed feed, HubClient client, Ro
 
     protected override async Task ReportListAsync(TopicView topic)
     {
-        await WaitForMemoryAsync((long)topic.MetaCount * BytesPerMember).ConfigureAwait(false);
-        (_current, _reported) = (topic, (topic, Hidden, rooms.StateOf(Feed.Topic), membership.Returns));
+        await Runner.WaitForMemoryAsync((long)topic.MetaCount * BytesPerMember).ConfigureAwait(false);
+        _current = topic;
+        _reported = new(topic, Hidden, membership.ReadValue() ?? RoomValue.None, membership.Returns);
         var view = new RoomView<TMeta>(membership, new(membership.Room, topic), Hidden, _reported.State);
         await CallAsync(view with { IsFirstCall = true }).ConfigureAwait(false);
     }
@@ -52,7 +53,8 @@ internal sealed class RoomSubscriber<TMeta>(TopicFeed feed, HubClient client, Ro
 
     private async Task ReportCurrentAsync(RoomBatch<TMeta>? batch)
     {
-        if (membership.IsMissingFrom(_current, Hidden))
+        // The connection is about to be removed. It must not see the empty room, or the one that was opened in its place.
+        if (membership.IsMissingFrom(_current, Hidden) || membership.ReadValue() is not { } state)
             return;
 
         if (membership.Returns != _reported.Returns)
@@ -61,18 +63,30 @@ internal sealed class RoomSubscriber<TMeta>(TopicFeed feed, HubClient client, Ro
             return;
         }
 
-        var (topic, hidden, state, _) = _reported;
-        var steps =
-            hidden == Hidden && topic == _current ? []
-            : hidden == Hidden && topic.Version == batch?.Before.Version ? batch.Steps
-            : Between(hidden.Filter(topic), Hidden.Filter(_current)).Steps;
-        _reported = (_current, Hidden, rooms.StateOf(Feed.Topic), _reported.Returns);
-        var hasNewState = !_reported.State.HasSameFields(state);
-        foreach (var changes in steps.Length == 0 && hasNewState ? [new(membership.Room, _current)] : steps)
+        var steps = StepsSinceReported(batch);
+        var previousState = _reported.State;
+        if (steps.Length == 0 && !state.HasSameState(previousState))
+            steps = [new(membership.Room, _current)];
+
+        _reported = new(_current, Hidden, state, _reported.Returns);
+        foreach (var changes in steps)
         {
-            await CallAsync(new(membership, changes, Hidden, _reported.State) { PreviousState = state }).ConfigureAwait(false);
-            state = _reported.State;
+            await CallAsync(new(membership, changes, Hidden, state) { PreviousState = previousState }).ConfigureAwait(false);
+            previousState = state;
         }
+    }
+
+    private MemberChanges<TMeta>[] StepsSinceReported(RoomBatch<TMeta>? batch)
+    {
+        var hasSameHidden = _reported.Hidden == Hidden;
+        if (hasSameHidden && _reported.Topic == _current)
+            return [];
+
+        // A client that keeps up shares the batch with the others.
+        if (hasSameHidden && _reported.Topic.Version == batch?.Before.Version)
+            return batch.Steps;
+
+        return Between(_reported.Hidden.Filter(_reported.Topic), Hidden.Filter(_current)).Steps;
     }
 
     private RoomBatch<TMeta> Between(TopicView before, TopicView after) => new(membership.Room, before, after, keys: null);
@@ -83,4 +97,8 @@ internal sealed class RoomSubscriber<TMeta>(TopicFeed feed, HubClient client, Ro
         await Runner.CallAsync(rooms.Kind.OnChanged, room).ConfigureAwait(false);
         _latest = room;
     }
+
+    /// <summary>What the client's last call has shown.</summary>
+    /// <param name="Returns">See <see cref="RoomMembership{TMeta}.Returns"/>.</param>
+    private readonly record struct Reported(TopicView Topic, HiddenKeys Hidden, RoomValue State, int Returns);
 }

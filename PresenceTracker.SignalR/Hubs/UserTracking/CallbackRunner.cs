@@ -33,6 +33,14 @@ internal sealed class CallbackRunner(HubClient client, string topic, IServicePro
         await _source.LastWrite.ConfigureAwait(false);
     }
 
+    /// <summary>When thousands connect at once, their lists must not all be created and then wait for memory.</summary>
+    public async Task WaitForMemoryAsync(long listBytes)
+    {
+        var session = client.Session;
+        if (listBytes > SharedPayload.LargeBytes)
+            await session.Budget.Copies.WaitForRoomAsync(session.Outbox, topic, listBytes, client.Aborted).ConfigureAwait(false);
+    }
+
     public Task FlushAsync() => _source.FlushAsync();
 
     /// <summary>Drops all further messages at once. Can be called repeatedly.</summary>

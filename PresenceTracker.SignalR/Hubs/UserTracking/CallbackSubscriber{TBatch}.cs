@@ -123,14 +123,6 @@ internal abstract class CallbackSubscriber<TBatch>(TopicFeed feed, HubClient cli
         return Task.CompletedTask;
     }
 
-    /// <summary>When thousands connect at once, their lists must not all be created and then wait for memory.</summary>
-    protected async Task WaitForMemoryAsync(long listBytes)
-    {
-        var session = client.Session;
-        if (listBytes > SharedPayload.LargeBytes)
-            await session.Budget.Copies.WaitForRoomAsync(session.Outbox, Feed.Topic, listBytes, client.Aborted).ConfigureAwait(false);
-    }
-
     private bool TryTakeBatch(out TBatch? batch)
     {
         lock (Gate)

@@ -24,7 +24,7 @@ internal sealed class UserEventSubscriber(
             return;
 
         var users = Hidden.Filter(topic);
-        await WaitForMemoryAsync(users.Keys.Sum(userId => (long)userId.Length)).ConfigureAwait(false);
+        await Runner.WaitForMemoryAsync(users.Keys.Sum(userId => (long)userId.Length)).ConfigureAwait(false);
         await Runner.CallAsync(callback, users.Keys.ToArray()).ConfigureAwait(false);
     }
 

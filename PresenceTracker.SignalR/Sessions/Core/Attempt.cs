@@ -78,7 +78,11 @@ internal enum AttemptPhase
 
 /// <summary>The plan of an attempt: the subscription to end up with, what to ask the authorizer, and what to tell the tracker.</summary>
 /// <param name="Next">Null to leave the slot empty. Its <c>Owner</c> is null if the subscription has no presence.</param>
-internal readonly record struct Change(SubscriptionSpec? Next, Checks Checks = Checks.None, PresenceWrite Write = PresenceWrite.None);
+internal readonly record struct Change(SubscriptionSpec? Next, Checks Checks = Checks.None, PresenceWrite Write = PresenceWrite.None)
+{
+    /// <summary>The meta to write, if the authorizer has already allowed and completed it.</summary>
+    public Meta? AuthorizedMeta { get; init; }
+}
 
 internal enum PresenceWrite
 {

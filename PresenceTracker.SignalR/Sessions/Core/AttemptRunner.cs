@@ -57,9 +57,8 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
         }
 
         Begin(AttemptKind.Call, change, call);
-        // If the authorizer saw the deferred meta before it was deferred, start from the meta that it returned.
-        if (call is DeferredUpdateCall && Updates?.Deferred?.Answer is { } authorized)
-            Attempt!.Answer = Attempt.Answer with { Meta = authorized.Meta };
+        if (change.AuthorizedMeta is { } authorized)
+            Attempt!.Answer = Attempt.Answer with { Meta = authorized };
         return true;
     }
 

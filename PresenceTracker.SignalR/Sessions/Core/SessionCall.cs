@@ -63,7 +63,7 @@ internal sealed record RequestCall(
 internal sealed record DeferredUpdateCall(object? Origin) : SessionCall
 {
     public override Change Plan(Slot slot) =>
-        slot.DeferredUpdate is var (meta, _, epoch)
+        slot.DeferredUpdate is var (meta, answer, epoch)
             ? new(
                 slot.Grant!.Spec with
                 {
@@ -73,6 +73,9 @@ internal sealed record DeferredUpdateCall(object? Origin) : SessionCall
                 epoch == slot.Core.Epoch ? Checks.None : Checks.Meta,
                 PresenceWrite.Update
             )
+            {
+                AuthorizedMeta = answer?.Meta,
+            }
             : new(slot.Grant?.Spec);
 }
 

@@ -120,7 +120,7 @@ public sealed class PresenceSerializerTests : IDisposable
                 typeof(BroadcastMessage),
                 typeof(DeliveryMessage),
                 typeof(PresenceTracker.Protocol.Tables.TableMessage),
-                typeof(PresenceTracker.Protocol.Rooms.ClaimMessage),
+                typeof(PresenceTracker.Protocol.Rooms.Decisions.RoomMessage),
                 typeof(ClientMessage),
             }
                 .SelectMany(messages => messages.GetNestedTypes(BindingFlags.Public | BindingFlags.NonPublic))

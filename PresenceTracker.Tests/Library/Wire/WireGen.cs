@@ -5,6 +5,7 @@ using PresenceTracker.Protocol.Handovers;
 using PresenceTracker.Protocol.LastSeen;
 using PresenceTracker.Protocol.Removals;
 using PresenceTracker.Protocol.Rooms;
+using PresenceTracker.Protocol.Rooms.Decisions;
 using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Tests.Library.Wire;
@@ -292,29 +293,75 @@ internal static class WireGen
         (key, rank, at) => KeyValuePair.Create(key, new LastSeenValue(rank, at))
     );
 
-    private static readonly Gen<KeyValuePair<string, RoomValue>> RoomRow =
-        from room in Name(WireLimits.TopicBytesMax)
+    private static readonly Gen<Meta> RoomJson = Gen.Bool.Select(isEmpty => Metas.Parse(isEmpty ? "{}" : """{"a":[1],"b":"é"}"""));
+
+    private static readonly Gen<RoomPresence> RoomMember =
+        from key in Name(WireLimits.KeyBytesMax)
+        from owner in Name(WireLimits.OwnerBytesMax)
+        from meta in RoomJson
+        from time in Ticks
+        from client in Gen.ULong
+        select new RoomPresence(key, owner, meta, new(time, time / 2, time / 3), new(client, 1, 2, 3), time / TimeSpan.TicksPerSecond);
+
+    private static readonly Gen<RoomValue> RoomValues =
         from closedAt in Gen.Long[0, UtcTicks.Max - 100]
         from timeout in Gen.Long[RoomValue.IdleTimeoutMin.Ticks, RoomValue.IdleTimeoutMax.Ticks]
-        from values in Gen.Int[0, 4].Select(index => new[] { "", "1", "null", "\"é\"", """{"a":[1]}""" }[index]).Array[0, 8]
-        let fields = values.Select(
-            (json, index) => new RoomField($"f{index}", closedAt + 1 + index, [.. Encoding.UTF8.GetBytes(json)], index % 2 == 1)
-        )
-        select KeyValuePair.Create(room, new RoomValue(closedAt, closedAt + 100, new TimeSpan(timeout), [.. fields]));
+        from state in RoomJson.Null()
+        from processes in Gen.ULong.Array[0, 3]
+        from members in RoomMember.Array[0, 2]
+        from occupancy in Gen.Enum<RoomOccupancy>()
+        select new RoomValue
+        {
+            State = state,
+            ClosedAt = closedAt,
+            ExpiredAt = closedAt + 1,
+            OpenedAt = closedAt + 2,
+            WrittenAt = closedAt + 3,
+            ActiveAt = closedAt + 100,
+            IdleTimeout = new TimeSpan(timeout),
+            Writers = [.. processes.Select(process => new RoomWriter(process, closedAt))],
+            Seats = [.. members.Select(member => new RoomSeat(7, member))],
+            Duties = new(occupancy, closedAt, processes.FirstOrDefault()),
+        };
 
-    private static readonly Gen<ClaimEnvelope> Claims =
+    private static readonly Gen<KeyValuePair<string, RoomValue>> RoomRow = Gen.Select(
+        Name(WireLimits.TopicBytesMax),
+        RoomValues,
+        KeyValuePair.Create
+    );
+
+    private static readonly Gen<RoomEnvelope> Claims =
         from sender in Node
         from room in Text(WireLimits.TopicBytesMax)
-        from stamp in Gen.ULong[0, ClaimMessage.StampMax]
-        from digest in Gen.ULong
-        from kind in Gen.Int[0, 2]
-        select new ClaimEnvelope(
+        from stamp in Gen.ULong[0, RoomMessage.StampMax]
+        from hashes in Gen.ULong.Array[0, 4]
+        from last in Gen.UInt
+        from value in RoomValues
+        from added in RoomMember.Array[0, 2]
+        from kind in Gen.Int[0, 7]
+        select new RoomEnvelope(
             sender,
             kind switch
             {
-                0 => new ClaimMessage.Claim(room, stamp),
-                1 => new ClaimMessage.ClaimDeferred(room, stamp),
-                _ => new ClaimMessage.ClaimGranted(room, stamp, digest),
+                0 => new RoomMessage.Claim(room, stamp),
+                1 => new RoomMessage.Claim(room, stamp)
+                {
+                    Participants = [.. hashes],
+                    Abandoned = stamp / 2,
+                    WrittenAt = value.WrittenAt,
+                    Members = new(last / 2, last, [.. hashes]),
+                },
+                2 => new RoomMessage.ClaimDeferred(room, stamp),
+                3 => new RoomMessage.ClaimGranted(room, stamp) { Digest = stamp },
+                4 => new RoomMessage.ClaimGranted(room, stamp)
+                {
+                    Value = value,
+                    Members = new(last / 2, last, [.. hashes], [.. added]),
+                    KeepsSeats = true,
+                },
+                5 => new RoomMessage.Commit(room, stamp, value),
+                6 => new RoomMessage.CommitAccepted(room, stamp),
+                _ => new RoomMessage.RoundRejected(room, stamp, stamp / 2),
             }
         );
 

@@ -102,18 +102,18 @@ public sealed class RoomAdmissionTests : TablesTest
     }
 
     [Fact]
-    public async Task The_name_of_an_older_tab_is_taken_until_that_tab_leaves()
+    public async Task A_name_that_a_member_has_given_up_is_free_and_does_not_return_with_an_older_tab()
     {
         var servers = await StartServersAsync(2);
-        var olderTab = await EnterAsync(servers[0], "Ann");
+        await EnterAsync(servers[0], "Ann");
         var (newerTab, bob) = (await ConnectAsync(servers[1], "ann"), await ConnectAsync(servers[1], "bob"));
         await Time.RunAsync(newerTab.CallAsync("Enter", Lobby, "Annie"));
 
-        Assert.EndsWith("That name is taken.", await ResultAsync(bob.FailsAsync("Enter", Lobby, "Ann")), StringComparison.Ordinal);
-        await Time.RunAsync(olderTab.CallAsync("Leave", Lobby));
         await Time.RunAsync(bob.CallAsync("Enter", Lobby, "Ann"));
+        await Time.RunAsync(newerTab.CallAsync("Leave", Lobby));
+        await Time.AdvanceAsync(Seconds(0.2));
 
-        Assert.Equal("Annie,Ann", NamesIn(servers[1]));
+        Assert.All(servers, server => Assert.Equal("Annie,Ann", NamesIn(server)));
     }
 
     [Fact]

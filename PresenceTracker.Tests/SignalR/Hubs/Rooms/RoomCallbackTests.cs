@@ -52,8 +52,7 @@ public sealed class RoomCallbackTests : GuestsTest
     [Fact]
     public async Task An_admission_rule_that_throws_or_hangs_admits_nobody_and_delays_no_other_room()
     {
-        var time = new FakeTimeProvider();
-        var app = await StartAsync(rooms => rooms.Admit = Admit, add: services => services.AddSingleton<TimeProvider>(time));
+        var app = await StartAsync(rooms => rooms.Admit = Admit);
         var (ann, bob) = (await ConnectAsync(app, "ann"), await ConnectAsync(app, "bob"));
 
         await ann.FailsAsync("Enter", Lobby, "throws");
@@ -61,18 +60,11 @@ public sealed class RoomCallbackTests : GuestsTest
         await _blocked.Task.InTime();
         await bob.CallAsync("Enter", "attic", "Bob");
         Assert.False(hanging.IsCompleted);
-        await Expect.UntilAsync(HasTimedOut, "the rule to time out");
         await hanging;
         await bob.CallAsync("Enter", Lobby, "Bob");
         _released.SetResult();
 
         Assert.Equal("Bob", RoomReport.NamesOf(RoomsOf(app).List(Lobby)));
-
-        bool HasTimedOut()
-        {
-            time.Advance(TimeSpan.FromMilliseconds(250));
-            return hanging.IsCompleted;
-        }
 
         PresenceAccess Admit(HubRoom<Guest> room, Guest guest)
         {

@@ -60,7 +60,7 @@ public sealed class RoomConnectionTests : GuestsTest
 
         foreach (var app in new[] { first, second })
         {
-            await Expect.UntilAsync(() => MetasOfAnn(app).Order().SequenceEqual(["2", "Last"]), "both updates to be published");
+            await Expect.UntilAsync(() => MetasOfAnn(app).SequenceEqual(["Last", "Last"]), "both tabs to have the last update");
             Assert.Equal("Last", RoomReport.NamesOf(RoomsOf(app).List(Lobby)));
         }
     }
@@ -82,7 +82,7 @@ public sealed class RoomConnectionTests : GuestsTest
         await otherTab.CallAsync("Rename", Lobby, "Last");
         one.Heal(other);
 
-        await Expect.UntilAsync(() => MetasOfAnn(first).Order().SequenceEqual(["3", "Last"]), "both updates to arrive");
+        await Expect.UntilAsync(() => MetasOfAnn(first).SequenceEqual(["Last", "Last"]), "both tabs to have the last update");
         Assert.Equal("Last", RoomReport.NamesOf(RoomsOf(first).List(Lobby)));
     }
 
@@ -157,11 +157,12 @@ public sealed class RoomConnectionTests : GuestsTest
     public async Task A_tab_that_resumes_after_the_leave_grace_cannot_bring_back_a_name_in_use()
     {
         var (app, balancer, tab) = await StartWithResumableClientAsync("ann", "presence.leave-grace = 10 ms", UniqueNames);
-        await EnterAsync(app, "Ann", "Ann");
+        var otherTab = await EnterAsync(app, "Ann", "Ann");
         await tab.CallAsync("Enter", Lobby, "Cat");
         await tab.SeesAsync("Cat");
         balancer.Partition();
-        await UntilListedAsync(app, "Ann");
+        await Expect.UntilAsync(() => MetasOfAnn(app).Count() == 1, "the tab to time out");
+        await otherTab.CallAsync("Enter", Lobby, "Ann");
         await EnterAsync(app, "Cat", "Ann,Cat");
 
         balancer.Heal();

@@ -137,11 +137,11 @@ public sealed class RoomMemberTests : GuestsTest
         Assert.Equal("Away", (await tab.FindAsync())!.Meta.Name);
         await tab.CallAsync("Rename", Lobby, "Ann");
         await bob.ReceivesAsync("lobby ~Ann = Ann,Bob");
+        await Expect.UntilAsync(() => first.Tracker.List(LobbyTopic).Count(each => $"{each.Meta}".Contains("Ann")) == 2, "both tabs");
         await tab.CallAsync("Leave", Lobby);
-        await bob.ReceivesAsync("lobby ~Away = Away,Bob");
         await otherTab.CallAsync("Leave", Lobby);
 
-        await bob.ReceivesAsync("lobby -Away = Bob");
+        await bob.ReceivesAsync("lobby -Ann = Bob");
     }
 
     [Theory]

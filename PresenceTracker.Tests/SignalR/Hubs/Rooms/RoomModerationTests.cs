@@ -206,7 +206,24 @@ public sealed class RoomModerationTests : TablesTest
 
         var update = RoomsOf(servers[1]).UpdateStateAsync(Lobby, table => table with { Position = 7 });
 
-        Assert.InRange(await Time.UntilAsync(() => servers[1].Tracker.RoomStates.All.Count == 1), Seconds(2), Seconds(3));
-        Assert.Equal(7, (await ResultAsync(update)).Position);
+        Assert.InRange(await Time.UntilAsync(() => update.IsCompleted), TimeSpan.Zero, Seconds(2));
+        Assert.Equal(7, (await update).Position);
+    }
+
+    [Fact]
+    public async Task A_member_who_enters_through_a_server_that_has_missed_the_close_is_removed_and_sees_no_new_room()
+    {
+        var servers = await StartServersAsync(2);
+        await UpdateAsync(servers[0], table => table with { Story = "old" });
+        Isolate(servers[1]);
+        await Time.RunAsync(RoomsOf(servers[0]).CloseAsync(Lobby, "Game over."));
+        await UpdateAsync(servers[0], table => table with { Story = "secret" });
+        var ann = await EnterAsync(servers[1], "Ann");
+
+        Reconnect(servers[1]);
+        await Time.UntilAsync(() => StateOf(servers[1])?.Story == "secret");
+
+        Assert.Null(await ResultAsync(ann.FindAsync()));
+        await Time.RunAsync(ann.ReceivesAsync("removed from lobby: The room has been closed."));
     }
 }

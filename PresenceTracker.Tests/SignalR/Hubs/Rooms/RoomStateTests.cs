@@ -159,27 +159,6 @@ public sealed class RoomStateTests : TablesTest
     }
 
     [Fact]
-    public async Task A_state_that_has_merged_to_a_size_over_the_limit_can_still_be_updated()
-    {
-        var servers = await StartServersAsync(2);
-        var (one, other, text) = (
-            InMemoryTransport.Of(servers[0].Tracker),
-            InMemoryTransport.Of(servers[1].Tracker),
-            new string('x', 3_000)
-        );
-        one.Partition(other);
-        await UpdateAsync(servers[0], table => table with { Story = text });
-        await UpdateAsync(servers[1], table => table with { Notes = text });
-        one.Heal(other);
-        await Time.UntilAsync(() => StateOf(servers[0]) == new Table(Story: text, Notes: text));
-
-        await UpdateAsync(servers[0], table => table with { Position = 100 });
-        await Assert.ThrowsAnyAsync<HubException>(() => UpdateAsync(servers[0], table => table with { Story = text + text, Notes = null }));
-
-        await Time.UntilAsync(() => StateOf(servers[1]) == new Table(Position: 100, Story: text, Notes: text));
-    }
-
-    [Fact]
     public async Task A_closed_room_can_be_opened_again_on_a_server_that_has_forgotten_the_close_before_another()
     {
         Configure = options => options.IdleTimeout = Seconds(8);
@@ -197,7 +176,7 @@ public sealed class RoomStateTests : TablesTest
     }
 
     [Fact]
-    public async Task Both_sides_of_a_partition_keep_their_changes_and_their_clients_agree_afterwards()
+    public async Task Both_sides_of_a_partition_go_on_and_the_state_of_one_wins_as_a_whole()
     {
         var servers = await StartServersAsync(2);
         var (ann, bob) = (await EnterAsync(servers[0], "Ann"), await EnterAsync(servers[1], "Bob"));
@@ -212,10 +191,10 @@ public sealed class RoomStateTests : TablesTest
 
         foreach (var client in new[] { ann, bob })
         {
-            while (await client.NextAsync() != $"{new Table(IsPaused: true, Position: 7)}") { }
+            while (await client.NextAsync() != $"{new Table(Position: 7)}") { }
         }
 
-        Assert.All(servers, server => Assert.Equal("Ann,Bob", NamesIn(server)));
+        Assert.All(servers, server => Assert.Equal((new Table(Position: 7), "Ann,Bob"), (StateOf(server), NamesIn(server))));
     }
 
     [Fact]
@@ -241,7 +220,7 @@ public sealed class RoomStateTests : TablesTest
         var rooms = RoomsOf((await StartServersAsync(1, "presence.limits.rooms-size = 16 KiB\n"))[0]);
         Task WriteAsync(string room, int length) => rooms.UpdateStateAsync(room, table => table with { Story = new string('x', length) });
 
-        var tooLarge = await Assert.ThrowsAnyAsync<HubException>(() => WriteAsync(Lobby, 5_000));
+        var tooLarge = await Assert.ThrowsAnyAsync<HubException>(() => WriteAsync(Lobby, 33_000));
         var tooMany = await Assert.ThrowsAnyAsync<HubException>(async () =>
         {
             for (var room = 0; room < 100; room++)
@@ -250,7 +229,7 @@ public sealed class RoomStateTests : TablesTest
         await WriteAsync("0", 4_000).InTime();
         await Time.RunAsync(rooms.CloseAsync("never opened"));
 
-        Assert.Matches("room state.*at most 4096 bytes", tooLarge.Message);
+        Assert.Matches("room state.*at most 32768 bytes", tooLarge.Message);
         Assert.StartsWith("The server cannot open more rooms", tooMany.Message, StringComparison.Ordinal);
         Assert.Null(await rooms.FindStateAsync(Lobby));
     }

@@ -16,6 +16,9 @@ public abstract class TablesTest : VirtualNodesTest
     /// <summary>Applies to the servers that start afterwards.</summary>
     private protected Action<HubRoomOptions<Guest, Table>>? Configure { get; set; }
 
+    /// <inheritdoc cref="Configure"/>
+    private protected Action<IServiceCollection>? AddServices { get; set; }
+
     private protected PrivacyRules Privacy { get; } = new();
 
     private protected static HubRooms<Guest, Table> RoomsOf(HubApp app) => app.Services.GetRequiredService<HubRooms<Guest, Table>>();
@@ -43,6 +46,19 @@ public abstract class TablesTest : VirtualNodesTest
     {
         Servers.Remove(server);
         await InMemoryTransport.Of(server.Tracker).Shutdown();
+    }
+
+    /// <summary>Holds the server's frames, so that it looks paused to the others.</summary>
+    private protected void Isolate(HubApp server)
+    {
+        foreach (var other in Servers.Except([server]))
+            InMemoryTransport.Of(server.Tracker).Partition(InMemoryTransport.Of(other.Tracker));
+    }
+
+    private protected void Reconnect(HubApp server)
+    {
+        foreach (var other in Servers.Except([server]))
+            InMemoryTransport.Of(server.Tracker).Heal(InMemoryTransport.Of(other.Tracker));
     }
 
     private protected async Task<GuestClient> ConnectAsync(HubApp server, string? user)
@@ -103,6 +119,7 @@ public abstract class TablesTest : VirtualNodesTest
             services.AddSingleton<TimeProvider>(Time).Configure<PresenceTrackerOptions>(options => options.SystemClock = Time);
             services.Configure<PresenceTrackerOptions>(options => seeds.ForEach(options.Seeds.Add));
             WebServer.UseDefaultForwardingTimeout(services);
+            AddServices?.Invoke(services);
         }
     }
 
@@ -154,6 +171,8 @@ public abstract class TablesTest : VirtualNodesTest
     {
         public Task Enter(string room, string name) => rooms.EnterAsync(Context, room, new Guest(name));
 
+        public Task EnterAs(string room, string name, string id) => rooms.EnterAsync(Context, room, new Guest(name), id);
+
         public Task View(string room, string name) => rooms.EnterUnlistedAsync(Context, room, new Guest(name));
 
         public Task Rename(string room, string name) => rooms.UpdateAsync(Context, room, new Guest(name));
@@ -165,6 +184,8 @@ public abstract class TablesTest : VirtualNodesTest
         public Task Leave(string room) => rooms.LeaveAsync(Context, room);
 
         public Task WatchRooms() => rooms.WatchRoomsAsync(Context);
+
+        public Task WatchSomeRooms(string prefix, int limit) => rooms.WatchRoomsAsync(Context, prefix, limit);
 
         public Task UnwatchRooms() => rooms.UnwatchRoomsAsync(Context);
 

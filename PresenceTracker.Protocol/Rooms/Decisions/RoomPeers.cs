@@ -1,0 +1,57 @@
+using PresenceTracker.Protocol.Membership;
+using PresenceTracker.Protocol.Node;
+
+namespace PresenceTracker.Protocol.Rooms.Decisions;
+
+/// <summary>
+/// Decides which nodes a room's decisions wait for: all that are not down, except those that have answered nothing for about a second.
+/// </summary>
+internal sealed class RoomPeers(NodeDirectory directory)
+{
+    // Counted in ticks instead of time, so that this node's own pause makes no peer look silent.
+    private const int TicksUntilSilent = 9;
+
+    // By process id, the ticks at which this node has waited for the peer since its last answer.
+    private readonly SortedDictionary<ulong, int> _quietTicks = [];
+
+    public NodeId Self => directory.Self;
+
+    public IEnumerable<NodeRecord> Known => directory.Nodes.Select(node => node.Record);
+
+    public IEnumerable<NodeRecord> Live => directory.Nodes.Where(node => node.State != MemberState.Down).Select(node => node.Record);
+
+    public IEnumerable<NodeRecord> Responsive => Live.Where(peer => _quietTicks.GetValueOrDefault(ProcessOf(peer.Node)) < TicksUntilSilent);
+
+    /// <summary>Whether a silent peer needs probes. Otherwise the first round after its return would not wait for it.</summary>
+    public bool NeedsTicks => _quietTicks.ContainsValue(TicksUntilSilent);
+
+    public static ulong ProcessOf(NodeId node) => node.Incarnation.ProcessId;
+
+    // The node may have a higher incarnation than this one knows.
+    public bool Knows(NodeId node) => directory.Knows(node) || Known.Any(known => ProcessOf(known.Node) == ProcessOf(node));
+
+    /// <summary>A request does not count as an answer, because its sender may not be receiving.</summary>
+    public void OnAnswered(NodeId peer) => _quietTicks.Remove(ProcessOf(peer));
+
+    /// <summary>This node has not been reading, so answers may be waiting in its buffers.</summary>
+    public void OnStalled() => _quietTicks.Clear();
+
+    /// <param name="awaited">The process ids of the peers that a round waits for.</param>
+    public void Tick(SortedSet<ulong> awaited, IPartContext context)
+    {
+        var live = Live.Select(peer => peer.Node).ToList();
+        foreach (var gone in _quietTicks.Keys.Except(live.Select(ProcessOf)).ToList())
+            _quietTicks.Remove(gone);
+
+        foreach (var peer in live)
+        {
+            var ticks = _quietTicks.GetValueOrDefault(ProcessOf(peer));
+            if (ticks < TicksUntilSilent && !awaited.Contains(ProcessOf(peer)))
+                continue;
+
+            _quietTicks[ProcessOf(peer)] = Math.Min(ticks + 1, TicksUntilSilent);
+            if (ticks > 0)
+                context.Execute(new SendRoomMessage(peer, new RoomMessage.Claim("", 0)));
+        }
+    }
+}
