@@ -67,6 +67,10 @@ internal sealed class LobbyCluster : IAsyncDisposable
         return client;
     }
 
+    /// <inheritdoc cref="ConnectAsync"/>
+    public Task IncrementAsync(int number, string room) =>
+        _apps[number % Servers].Services.GetRequiredService<HubRooms<Player, Table>>().UpdateStateAsync(room, Table.NextRound);
+
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_clients.Select(client => client.DisposeAsync().AsTask()));
@@ -77,7 +81,10 @@ internal sealed class LobbyCluster : IAsyncDisposable
 
     private sealed class Visitor;
 
-    private sealed record Table(int Seats = 8, int Round = 1);
+    public sealed record Table(int Seats = 8, int Round = 1)
+    {
+        public static Table NextRound(Table table) => table with { Round = table.Round + 1 };
+    }
 
     private sealed class PlayersHub(HubRooms<Player, Table> rooms) : LobbyHub<Player>(rooms);
 

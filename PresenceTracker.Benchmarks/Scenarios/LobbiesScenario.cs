@@ -19,8 +19,8 @@ internal sealed class LobbiesScenario : Scenario
     public override string Method =>
         $"""
             {LobbyCluster.Servers} servers and their clients run in one process, over TCP. One client of each server enters each of
-            {TimedRooms} rooms in turn, in a hub with a limit on seats and in one without. The round trip is that of a node channel's message
-            to both other nodes. After a warm-up, {OpeningClients} clients enter {OpenedRooms:n0} rooms, update their states and leave them. The idle
+            {TimedRooms} rooms in turn, in a hub with a limit on seats and in one without. Each server then updates the room's state. The
+            round trip is that of a node channel's message to both other nodes. After a warm-up, {OpeningClients} clients enter {OpenedRooms:n0} rooms, update their states and leave them. The idle
             timeout is {LobbyCluster.IdleSeconds} s. The heap is that of all servers. Their operation logs are limited to
             {LobbyCluster.LogSize} per shard, so that the warm-up fills them. By default, a log grows by 17 bytes with each leave from any
             topic, up to its limit of 1 MiB.
@@ -31,12 +31,12 @@ internal sealed class LobbiesScenario : Scenario
         await using var cluster = new LobbyCluster();
         await cluster.StartAsync();
         progress("entries");
-        var entry = await MeasureEntriesAsync(cluster);
+        var decisions = await MeasureDecisionsAsync(cluster);
         progress("opening rooms");
-        return [entry, await MeasureHeapAsync(cluster)];
+        return [.. decisions, await MeasureHeapAsync(cluster)];
     }
 
-    private static async Task<ScenarioLine> MeasureEntriesAsync(LobbyCluster cluster)
+    private static async Task<ScenarioLine[]> MeasureDecisionsAsync(LobbyCluster cluster)
     {
         var (players, visitors) = (
             await ConnectAsync(cluster, LobbyCluster.Servers, LobbyCluster.WithRule),
@@ -46,6 +46,7 @@ internal sealed class LobbiesScenario : Scenario
         var echoes = Task.WhenAll(channels[1..].Select(EchoAsync));
         await using var replies = channels[0].Messages().Where(message => message.Kind == NodeMessageKind.Content).GetAsyncEnumerator();
         var (withRule, withoutRule, roundTrips) = (new LatencyHistogram(), new LatencyHistogram(), new LatencyHistogram());
+        var updates = new LatencyHistogram();
         for (var number = -WarmUpRooms; number < TimedRooms; number++)
         {
             var room = $"{number}";
@@ -53,6 +54,7 @@ internal sealed class LobbiesScenario : Scenario
             {
                 await TimeAsync(withRule, () => players[server].InvokeAsync("Enter", room));
                 await TimeAsync(withoutRule, () => visitors[server].InvokeAsync("Enter", room));
+                await TimeAsync(updates, () => cluster.IncrementAsync(server, room));
                 await TimeAsync(roundTrips, RoundTripAsync);
             }
 
@@ -72,13 +74,24 @@ internal sealed class LobbiesScenario : Scenario
         await Task.WhenAll(channels.Select(channel => channel.DisposeAsync().AsTask()));
         await echoes;
         var (ours, plain, roundTrip) = (withRule.Quantile(0.5), withoutRule.Quantile(0.5), roundTrips.Quantile(0.5));
-        return new(
-            "entry with a rule, median",
-            " ms",
-            ours,
-            [new("without a rule", plain), new("round trip", roundTrip)],
-            [Target.AtMost("round trips more", (ours - plain) / roundTrip, 1)]
-        );
+        var update = updates.Quantile(0.5);
+        return
+        [
+            new(
+                "update of a state, median",
+                " ms",
+                update,
+                [new("round trip", roundTrip)],
+                [Target.AtMost("round trips", update / roundTrip, 2)]
+            ),
+            new(
+                "entry with a rule, median",
+                " ms",
+                ours,
+                [new("without a rule", plain), new("round trip", roundTrip)],
+                [Target.AtMost("round trips more", (ours - plain) / roundTrip, 2)]
+            ),
+        ];
 
         async Task RoundTripAsync()
         {

@@ -38,6 +38,7 @@ internal static class ScenarioCatalog
             new HubScenario(withPeers, isBrief),
             new RoomsScenario(),
             new RoomStatesScenario(),
+            new RoomUpdatesScenario(),
             new LobbiesScenario(),
             new CursorsScenario(withPeers, isBrief),
             new OrdinaryLoadScenario(withPeers),
