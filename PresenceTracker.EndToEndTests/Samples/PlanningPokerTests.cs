@@ -74,15 +74,62 @@ public sealed class PlanningPokerTests(Chromium chromium) : WebServerTest, IClas
         await Expect(ann.Locator("#title")).ToHaveTextAsync("retro");
     }
 
+    [BrowserFact]
+    public async Task A_vote_outlasts_a_lost_network_and_each_page_shows_the_state_of_its_round_and_table()
+    {
+        var first = await StartAsync();
+        var second = await StartAsync("--Presence:Seeds:0", first.Node);
+        var zoe = await SitAsync(first.Url, "zoe", table: "Sprint");
+        await using var browser = new RemoteBrowser(chromium);
+        var ann = await browser.OpenAsync(second.Url);
+        await ann.GetByLabel("Your name").FillAsync("ann");
+        await ann.Locator("[name=table]").FillAsync("another");
+        await ClickAsync(ann, "sprint: 1 of 4 seats taken");
+        await ClickAsync(ann, "8");
+        await Expect(zoe.Locator("#seats")).ToHaveTextAsync("…zoe✓ann");
+
+        browser.LinkOf(ann).Partition();
+        await Expect(ann.Locator("#notice")).ToContainTextAsync("Reconnecting");
+        await ClickAsync(zoe, "Reveal in 10 s");
+        await Expect(zoe.Locator("#phase")).ToContainTextAsync("Revealing in");
+        await Expect(zoe.Locator("#phase")).ToHaveTextAsync("Revealed", AfterFailure);
+        await Expect(zoe.Locator("#seats")).ToHaveTextAsync("…zoe8ann");
+        browser.LinkOf(ann).Heal();
+        await Expect(ann.Locator("#notice")).ToBeEmptyAsync(new() { Timeout = 60_000 });
+        Assert.Equal("Revealed", await ann.Locator("#phase").TextContentAsync());
+        await ann.ScreenshotAsync(
+            new() { Path = Path.Combine(Repository.Root, "artifacts", "screenshots", "planning-poker-revealed.png") }
+        );
+
+        await ann.GetByLabel("Next story").FillAsync(" ");
+        await ClickAsync(ann, "Start round");
+        await Expect(ann.Locator("#notice")).ToContainTextAsync("Enter a story");
+        await zoe.GetByLabel("Next story").FillAsync("Search");
+        await ClickAsync(zoe, "Start round");
+        await Expect(ann.Locator("#phase")).ToHaveTextAsync("Voting");
+        await Expect(ann.Locator("#notice")).ToBeEmptyAsync();
+        await ann.EvaluateAsync("connection.invoke('Reveal', shown.round - 1)");
+        await ClickAsync(ann, "3");
+        await Expect(zoe.Locator("#seats")).ToHaveTextAsync("…zoe✓ann");
+
+        browser.LinkOf(ann).Partition();
+        await ClickAsync(zoe, "Close table");
+        await Expect(zoe.Locator("#notice")).ToHaveTextAsync("zoe has closed the table.");
+        browser.LinkOf(ann).Heal();
+        await Expect(ann.Locator("#notice")).ToHaveTextAsync("This table has been closed.", AfterFailure);
+        await Expect(ann.Locator("#tables li")).ToHaveCountAsync(0);
+    }
+
     private static Task ClickAsync(IPage page, string button) =>
         page.GetByRole(AriaRole.Button, new() { Name = button, Exact = true }).ClickAsync();
 
-    private async Task<IPage> SitAsync(string url, string name)
+    private async Task<IPage> SitAsync(string url, string name, string table = "sprint")
     {
         var page = await chromium.NewPageAsync();
         await page.GotoAsync(url);
         await Expect(page.Locator("#notice")).ToBeEmptyAsync();
         await page.GetByLabel("Your name").FillAsync(name);
+        await page.Locator("[name=table]").FillAsync(table);
         await ClickAsync(page, "Sit down");
         return page;
     }

@@ -1,13 +1,22 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
 using Microsoft.AspNetCore.SignalR;
 using PresenceTracker;
 using PresenceTracker.SignalR.Access;
 
 namespace PlanningPoker;
 
-/// <param name="Round">The round of the vote. A new round makes all votes outdated, without an update of each member.</param>
-public sealed record Voter(string Name, string? Vote = null, int Round = 0);
+public sealed record Voter(string Name);
 
-public sealed record Table(string Story = "", int Round = 1, bool IsRevealed = false, int Seats = 4);
+public sealed record Table(string Story = "", int Round = 1, bool IsRevealed = false, DateTimeOffset? RevealsAt = null)
+{
+    public const int Seats = 4;
+
+    /// <summary>By member ID, so that a vote outlasts its voter's connection.</summary>
+    public ImmutableDictionary<string, string> Votes { get; init; } = [];
+
+    public Table Revealed() => this with { IsRevealed = true, RevealsAt = null };
+}
 
 public sealed class PokerHub(HubRooms<Voter, Table> rooms) : Hub
 {
@@ -15,80 +24,70 @@ public sealed class PokerHub(HubRooms<Voter, Table> rooms) : Hub
 
     private RoomMember<Voter> Me => rooms.Find(Context) ?? throw new HubException("Sit down at a table first.");
 
-    public static PresenceAccess Admit(HubRoom<Voter, Table> room, Voter voter) =>
-        room.Members.Count >= room.State.Seats ? PresenceAccess.Refused("This table is full.")
-        : room.Members.Any(member => member.Meta.Name.Equals(voter.Name, StringComparison.OrdinalIgnoreCase))
-            ? PresenceAccess.Refused("That name is taken at this table.")
-        : PresenceAccess.Allowed;
+    public static PresenceAccess Admit(HubRoom<Voter, Table> room, Voter voter)
+    {
+        if (!room.IsOpen)
+            return PresenceAccess.Refused("This table has been closed.");
+        if (room.Members.Any(member => member.Meta.Name.Equals(voter.Name, StringComparison.OrdinalIgnoreCase)))
+            return PresenceAccess.Refused("That name is taken at this table.");
+        return room.Members.Count < Table.Seats ? PresenceAccess.Allowed : PresenceAccess.Refused("This table is full.");
+    }
 
     /// <summary>What one client sees: its own vote, and the others' only after the reveal.</summary>
-    public static object ViewOf(HubRoom<Voter, Table> room) =>
-        new
-        {
-            room.Name,
-            room.State.Story,
-            room.State.IsRevealed,
-            Cards,
-            Seats = room
-                .Members.Select(member => new
-                {
-                    member.Meta.Name,
-                    IsMe = member.Id == room.Me.Id,
-                    HasVoted = member.Meta.Round == room.State.Round,
-                    Vote = member.Meta.Round == room.State.Round && (room.State.IsRevealed || member.Id == room.Me.Id)
-                        ? member.Meta.Vote
-                        : null,
-                })
-                .ToList(),
-        };
-
-    public override Task OnConnectedAsync() => rooms.WatchRoomsAsync(Context);
-
-    public async Task Sit(string table, string name)
+    public static object ViewOf(HubRoom<Voter, Table> room)
     {
-        (table, name) = (Check(table, "a table"), Check(name, "your name"));
-        var previous = rooms.Find(Context);
-        if (previous?.Room == table)
-            return;
+        var table = room.State;
+        var seats =
+            from member in room.Members
+            let vote = table.Votes.GetValueOrDefault(member.Id)
+            let isMe = member.Id == room.Me.Id
+            select new Seat(member.Meta.Name, isMe, HasVoted: vote is not null, table.IsRevealed || isMe ? vote : null);
+        var secondsLeft = (table.RevealsAt - DateTimeOffset.UtcNow)?.TotalSeconds;
+        return new View(room.Name, table.Story, table.Round, table.IsRevealed, secondsLeft, Cards, [.. seats]);
+    }
 
-        // After a reload, the guest is still listed, and keeps the name and the vote.
-        var seated = rooms.List(table).FirstOrDefault(member => member.Id == Context.UserIdentifier);
-        await rooms.EnterAsync(Context, table, seated?.Meta ?? new Voter(name));
-        if (previous is not null)
+    public override Task OnConnectedAsync() => rooms.WatchRoomsAsync(Context, prefix: "", limit: 50);
+
+    /// <param name="secret">Identifies the guest through a reload. Use your sign-in instead, if you have one.</param>
+    /// <param name="isReturning">Whether the page sits down again by itself, which must not open a table that was closed.</param>
+    public async Task Sit(string table, string name, byte[] secret, bool isReturning)
+    {
+        var (room, voter) = (Check(table, "a table").ToLowerInvariant(), new Voter(Check(name, "your name")));
+        if (!isReturning)
+            await rooms.CreateAsync(room, new Table());
+
+        var previous = rooms.Find(Context);
+        await rooms.EnterAsync(Context, room, voter, guestId: Convert.ToHexString(SHA256.HashData(secret)));
+        if (previous is not null && previous.Room != room)
             await rooms.LeaveAsync(Context, previous.Room);
     }
 
     // The second call of a double click finds no table, as in Close.
     public Task Leave() => rooms.Find(Context) is { } me ? rooms.LeaveAsync(Context, me.Room) : Task.CompletedTask;
 
-    public async Task Vote(string card)
+    public Task Vote(int round, string card)
     {
-        if (!Cards.Contains(card))
-            throw new HubException("That card is not in the deck.");
-
-        var me = Me;
-        var table = await rooms.FindStateAsync(me.Room) ?? new Table();
-        if (table.IsRevealed)
-            throw new HubException("The votes are revealed. Start a new round.");
-
-        await rooms.UpdateAsync(Context, me.Room, me.Meta with { Vote = card, Round = table.Round });
+        var id = Cards.Contains(card) ? Me.Id : throw new HubException("That card is not in the deck.");
+        return UpdateRoundAsync(round, table => table with { Votes = table.Votes.SetItem(id, card) });
     }
 
-    public Task Reveal() => rooms.UpdateStateAsync(Me.Room, table => table with { IsRevealed = true });
+    public Task Reveal(int round) => UpdateRoundAsync(round, table => table.Revealed());
 
-    public Task StartRound(string story) =>
-        rooms.UpdateStateAsync(Me.Room, table =>
-            table with
-            {
-                Story = Check(story, "a story"),
-                Round = table.Round + 1,
-                IsRevealed = false,
-            }
-        );
+    public Task StartTimer(int round) => UpdateRoundAsync(round, table => table with { RevealsAt = DateTimeOffset.UtcNow.AddSeconds(10) });
+
+    public Task StartRound(string story) => rooms.TryUpdateStateAsync(Me.Room, room => new(Check(story, "a story"), room.State.Round + 1));
 
     public Task Close() =>
         rooms.Find(Context) is { } me ? rooms.CloseAsync(me.Room, $"{me.Meta.Name} has closed the table.") : Task.CompletedTask;
 
     private static string Check(string? text, string what) =>
         text?.Trim() is { Length: > 0 and <= 60 } trimmed ? trimmed : throw new HubException($"Enter {what} of up to 60 characters.");
+
+    // A click can arrive after another player has ended the round that it was meant for.
+    private Task UpdateRoundAsync(int round, Func<Table, Table> update) =>
+        rooms.TryUpdateStateAsync(Me.Room, room => room.State.Round == round && !room.State.IsRevealed ? update(room.State) : room.State);
+
+    private sealed record Seat(string Name, bool IsMe, bool HasVoted, string? Vote);
+
+    private sealed record View(string Name, string Story, int Round, bool IsRevealed, double? SecondsLeft, string[] Cards, Seat[] Seats);
 }
