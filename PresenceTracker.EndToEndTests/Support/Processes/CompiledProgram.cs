@@ -14,17 +14,21 @@ internal sealed class CompiledProgram : IDisposable
     // Warnings about references to older assembly versions. The SDK suppresses them too.
     private static readonly string[] AssemblyVersionWarnings = ["CS1701", "CS1702"];
 
-    // In the tests' output folder, so that the program finds its dependencies.
-    private readonly string _assemblyPath = Path.Combine(AppContext.BaseDirectory, $"program-{Guid.NewGuid():N}.dll");
+    // The program is placed beside this assembly, so that it finds the same dependencies.
+    private readonly string _neighbor;
+    private readonly string _assemblyPath;
 
     /// <param name="usings">The program's global using directives.</param>
-    public CompiledProgram(string source, string usings = ImplicitUsings, string? assemblyName = null)
+    /// <param name="release">The release to compile and run it with; null for the current code.</param>
+    public CompiledProgram(string source, string usings = ImplicitUsings, string? assemblyName = null, HostFolder? release = null)
     {
+        _neighbor = release?.Program ?? typeof(CompiledProgram).Assembly.Location;
+        _assemblyPath = Path.Combine(Path.GetDirectoryName(_neighbor)!, $"program-{Guid.NewGuid():N}.dll");
         var result = CSharpCompilation
             .Create(
                 assemblyName ?? Path.GetFileNameWithoutExtension(_assemblyPath),
                 [CSharpSyntaxTree.ParseText(usings), CSharpSyntaxTree.ParseText(source)],
-                CompilerInputs.References,
+                CompilerInputs.References.Select(reference => release is null ? reference : InRelease(reference, release)),
                 new CSharpCompilationOptions(
                     OutputKind.ConsoleApplication,
                     nullableContextOptions: NullableContextOptions.Enable,
@@ -44,15 +48,14 @@ internal sealed class CompiledProgram : IDisposable
 
     public ConsoleProcess Start(params string[] arguments)
     {
-        var tests = typeof(CompiledProgram).Assembly.Location;
         return new ConsoleProcess(
             "dotnet",
             [
                 "exec",
                 "--runtimeconfig",
-                Path.ChangeExtension(tests, "runtimeconfig.json"),
+                Path.ChangeExtension(_neighbor, "runtimeconfig.json"),
                 "--depsfile",
-                Path.ChangeExtension(tests, "deps.json"),
+                Path.ChangeExtension(_neighbor, "deps.json"),
                 _assemblyPath,
                 .. arguments,
             ]
@@ -60,4 +63,10 @@ internal sealed class CompiledProgram : IDisposable
     }
 
     public void Dispose() => File.Delete(_assemblyPath);
+
+    private static MetadataReference InRelease(MetadataReference reference, HostFolder release)
+    {
+        var released = release.PathOf(Path.GetFileName(reference.Display!));
+        return File.Exists(released) ? MetadataReference.CreateFromFile(released) : reference;
+    }
 }
