@@ -1,4 +1,4 @@
-using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -11,21 +11,29 @@ namespace PresenceTracker;
 /// </summary>
 internal static class Discriminators
 {
-    public static byte[] Serialize<T>(T value, JsonSerializerOptions options) =>
-        ListingBase<T>.Type is { } polymorphic
-        && value?.GetType() == typeof(T)
-        && options.GetTypeInfo(typeof(T)).Kind != JsonTypeInfoKind.None
-            ? JsonSerializer.SerializeToUtf8Bytes(value, polymorphic, options)
-            : JsonSerializer.SerializeToUtf8Bytes(value, options);
+    private static readonly ConditionalWeakTable<JsonTypeInfo, JsonTypeInfo> WrittenAs = new();
+
+    public static byte[] Serialize<T>(T value, JsonSerializerOptions options)
+    {
+        if (value is null || value.GetType() != typeof(T))
+            return JsonSerializer.SerializeToUtf8Bytes(value, options);
+
+        var contract = WrittenAs.GetValue(options.GetTypeInfo(typeof(T)), static own =>
+            FindListingBase(own) is { } polymorphic ? own.Options.GetTypeInfo(polymorphic.Type) : own
+        );
+        return contract is JsonTypeInfo<T> typed
+            ? JsonSerializer.SerializeToUtf8Bytes(value, typed)
+            : JsonSerializer.SerializeToUtf8Bytes(value, contract);
+    }
 
     /// <summary>Options that disallow unmapped members would reject the discriminator when the value is read as its own type.</summary>
     public static void AllowInStrictType(JsonTypeInfo type)
     {
         var isStrict = (type.UnmappedMemberHandling ?? type.Options.UnmappedMemberHandling) == JsonUnmappedMemberHandling.Disallow;
-        if (!isStrict || type.Kind != JsonTypeInfoKind.Object || FindListingBase(type.Type) is not { } polymorphic)
+        if (!isStrict || type.Kind != JsonTypeInfoKind.Object || FindListingBase(type) is not { } polymorphic)
             return;
 
-        var name = polymorphic.GetCustomAttribute<JsonPolymorphicAttribute>()?.TypeDiscriminatorPropertyName ?? "$type";
+        var name = polymorphic.PolymorphismOptions!.TypeDiscriminatorPropertyName;
         if (type.Properties.Any(property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase)))
             return;
 
@@ -39,18 +47,31 @@ internal static class Discriminators
         type.Properties.Add(JsonMetadataServices.CreatePropertyInfo(type.Options, ignored));
     }
 
-    private static Type? FindListingBase(Type type) =>
-        ApplicationJson
-            .AncestorsOf(type)
-            .OrderBy(ancestor => ancestor.IsInterface)
-            .FirstOrDefault(ancestor =>
-                ancestor
-                    .GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false)
-                    .Any(derived => derived.DerivedType == type && derived.TypeDiscriminator is not null)
-            );
-
-    private static class ListingBase<T>
+    // The contracts know every way to list a subtype: attributes, closed hierarchies, open generic types and the application's resolvers.
+    private static JsonTypeInfo? FindListingBase(JsonTypeInfo type)
     {
-        public static Type? Type { get; } = FindListingBase(typeof(T));
+        // A converter is responsible for its JSON.
+        if (type.Kind == JsonTypeInfoKind.None)
+            return null;
+
+        var ancestors = ApplicationJson.AncestorsOf(type.Type).OrderBy(ancestor => ancestor.IsInterface);
+        return ancestors.Select(ancestor => TryResolve(ancestor, type.Options)).FirstOrDefault(ListsType);
+
+        bool ListsType(JsonTypeInfo? ancestor) =>
+            ancestor?.PolymorphismOptions?.DerivedTypes.Any(each => each.DerivedType == type.Type && each.TypeDiscriminator is not null) == true;
+    }
+
+    // The options would also resolve the ancestor's subtypes, of which one may be in progress.
+    private static JsonTypeInfo? TryResolve(Type ancestor, JsonSerializerOptions options)
+    {
+        try
+        {
+            return options.TypeInfoResolver?.GetTypeInfo(ancestor, options);
+        }
+        catch (Exception invalid) when (invalid is InvalidOperationException or NotSupportedException or ArgumentException)
+        {
+            // The value does not need an ancestor that cannot be serialized.
+            return null;
+        }
     }
 }

@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using System.Runtime.Serialization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -24,8 +23,26 @@ internal static class PublicFields
         foreach (var endless in type.Properties.Where(property => type.Type.IsValueType && property.PropertyType == type.Type))
             endless.ShouldSerialize = (_, _) => false;
 
-        foreach (var field in type.Type.GetFields(PublicInstance).Where(IsData))
-            Add(field, type);
+        if (type.Type.GetFields(PublicInstance).Length == 0)
+            return;
+
+        foreach (var member in ContractWithFields(type).Properties)
+        {
+            if (member is { AttributeProvider: FieldInfo field, Get: not null } && IsData(field))
+                Add(field, member, type);
+        }
+    }
+
+    // System.Text.Json applies the attributes of the fields and of their type. Its members belong to other options, so they are copied.
+    private static JsonTypeInfo ContractWithFields(JsonTypeInfo type)
+    {
+        var options = new JsonSerializerOptions(type.Options)
+        {
+            IncludeFields = true,
+            PropertyNamingPolicy = DeferredNaming.Instance,
+            PropertyNameCaseInsensitive = false,
+        };
+        return new DefaultJsonTypeInfoResolver().GetTypeInfo(type.Type, options);
     }
 
     // With [JsonInclude] on any member, the application has chosen the members itself.
@@ -36,8 +53,7 @@ internal static class PublicFields
 
     // System.Text.Json throws for pointers, delegates and types.
     private static bool IsData(FieldInfo field) =>
-        ConditionOf(field) != JsonIgnoreCondition.Always
-        && !field.IsDefined(typeof(NonSerializedAttribute))
+        !field.IsDefined(typeof(NonSerializedAttribute))
         && !field.IsDefined(typeof(IgnoreDataMemberAttribute))
         && (field.IsDefined(typeof(DataMemberAttribute)) || !field.DeclaringType!.IsDefined(typeof(DataContractAttribute)))
         && !ContractChecks.IsOmittedByNewtonsoft(field)
@@ -45,60 +61,80 @@ internal static class PublicFields
         && !typeof(Delegate).IsAssignableFrom(field.FieldType)
         && !typeof(MemberInfo).IsAssignableFrom(field.FieldType);
 
-    private static void Add(FieldInfo field, JsonTypeInfo type)
+    private static void Add(FieldInfo field, JsonPropertyInfo member, JsonTypeInfo type)
     {
         if (field.IsInitOnly && type.Options.IgnoreReadOnlyFields)
             return;
 
         // A property that differs only in case, such as Level beside level, exposes the same value.
-        var name = field.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name
-            ?? type.Options.PropertyNamingPolicy?.ConvertName(field.Name)
-            ?? field.Name;
+        var name = DeferredNaming.Complete(member.Name, type.Options.PropertyNamingPolicy);
         var property = type.Properties.FirstOrDefault(property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
         if (property is not { Get: not null })
         {
             if (property is not null)
                 type.Properties.Remove(property);
-            property = CreateProperty(field, name, type);
+            property = Copy(member, name, type);
             type.Properties.Add(property);
         }
 
         // A struct is created without its constructor, so its read-only fields would stay zero.
-        var isSettable = (type.Type.IsValueType || !field.IsInitOnly) && ConditionOf(field) != JsonIgnoreCondition.WhenReading;
+        var isSettable = (type.Type.IsValueType || !field.IsInitOnly) && !IsIgnoredWhenReading(field);
         if (isSettable && property.PropertyType == field.FieldType)
             property.Set ??= field.SetValue;
     }
 
-    private static JsonPropertyInfo CreateProperty(FieldInfo field, string name, JsonTypeInfo type)
+    // Unlike CreateJsonPropertyInfo, this keeps the field's own name, by which a constructor parameter is bound to it.
+    private static JsonPropertyInfo Create<T>(FieldInfo field, string name, JsonSerializerOptions options) =>
+        JsonMetadataServices.CreatePropertyInfo(
+            options,
+            new JsonPropertyInfoValues<T>
+            {
+                DeclaringType = field.DeclaringType!,
+                PropertyName = field.Name,
+                JsonPropertyName = name,
+            }
+        );
+
+    private static JsonPropertyInfo Copy(JsonPropertyInfo member, string name, JsonTypeInfo type)
     {
-        var property = type.CreateJsonPropertyInfo(field.FieldType, name);
-        property.AttributeProvider = field;
-        property.CustomConverter = ConverterOf(field);
-        property.NumberHandling = field.GetCustomAttribute<JsonNumberHandlingAttribute>()?.Handling;
-        property.IsRequired = field.IsDefined(typeof(JsonRequiredAttribute));
-        property.Get = field.GetValue;
-        property.ShouldSerialize = ConditionOf(field) switch
-        {
-            JsonIgnoreCondition.WhenWriting => (_, _) => false,
-            JsonIgnoreCondition.WhenWritingNull => (_, value) => value is not null,
-            JsonIgnoreCondition.WhenWritingDefault => (_, value) => value is not null && !value.Equals(DefaultOf(field.FieldType)),
-            _ => null,
-        };
+        var create = typeof(PublicFields).GetMethod(nameof(Create), BindingFlags.Static | BindingFlags.NonPublic)!;
+        var arguments = new object?[] { member.AttributeProvider, name, type.Options };
+        var property = (JsonPropertyInfo)create.MakeGenericMethod(member.PropertyType).Invoke(null, arguments)!;
+        property.AttributeProvider = member.AttributeProvider;
+        property.CustomConverter = member.CustomConverter;
+        property.NumberHandling = member.NumberHandling;
+        property.ObjectCreationHandling = member.ObjectCreationHandling;
+        property.Order = member.Order;
+        property.IsRequired = member.IsRequired;
+        property.IsExtensionData = member.IsExtensionData;
+        property.IsGetNullable = member.IsGetNullable;
+        property.IsSetNullable = member.IsSetNullable;
+        property.Get = member.Get;
+        property.ShouldSerialize = member.ShouldSerialize;
         return property;
     }
 
-    private static JsonConverter? ConverterOf(FieldInfo field)
+    private static bool IsIgnoredWhenReading(FieldInfo field)
     {
-        if (field.GetCustomAttribute<JsonConverterAttribute>() is not { } attribute)
-            return null;
-        var converter = attribute.CreateConverter(field.FieldType) ?? (JsonConverter)Activator.CreateInstance(attribute.ConverterType!)!;
-
-        // Going through the options lets an enum's converter serve a nullable field too.
-        return new JsonSerializerOptions(JsonSerializerOptions.Web) { Converters = { converter } }.GetConverter(field.FieldType);
+        var attribute = field.GetCustomAttribute<JsonIgnoreAttribute>() ?? field.DeclaringType!.GetCustomAttribute<JsonIgnoreAttribute>();
+        return attribute?.Condition == JsonIgnoreCondition.WhenReading;
     }
 
-    private static JsonIgnoreCondition? ConditionOf(FieldInfo field) => field.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition;
+    /// <summary>Marks the names that no attribute has chosen. The application's policy could give a field the name of a property.</summary>
+    private sealed class DeferredNaming : JsonNamingPolicy
+    {
+        private const char Mark = '\0';
 
-    private static object? DefaultOf(Type type) =>
-        type.IsValueType && Nullable.GetUnderlyingType(type) is null ? RuntimeHelpers.GetUninitializedObject(type) : null;
+        public static DeferredNaming Instance { get; } = new();
+
+        public static string Complete(string name, JsonNamingPolicy? policy)
+        {
+            if (!name.StartsWith(Mark))
+                return name;
+
+            return policy?.ConvertName(name[1..]) ?? name[1..];
+        }
+
+        public override string ConvertName(string name) => Mark + name;
+    }
 }
