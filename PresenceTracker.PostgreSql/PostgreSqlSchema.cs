@@ -20,12 +20,6 @@ internal static class PostgreSqlSchema
             OR EXISTS (SELECT node, heartbeat FROM presence_nodes) OR EXISTS (SELECT key, rank, at, node FROM presence_last_seen)
         """;
 
-    // The roles that the database's default privileges have given access, as SQL names.
-    private const string OtherRoles = """
-        SELECT DISTINCT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END FROM pg_class, aclexplode(relacl)
-        WHERE pg_class.oid = 'presence_bans'::regclass AND grantee <> relowner
-        """;
-
     // Finds a table in which this role would see no rows, because it is not the owner and no policy applies to it.
     private const string HiddenTable = """
         SELECT tableowner FROM pg_tables AS t
@@ -45,14 +39,12 @@ internal static class PostgreSqlSchema
         if (schema is not null)
             lines.Add($"CREATE SCHEMA IF NOT EXISTS {Quote(schema)};");
         lines.Add(Tables(prefix));
+        if (role is not null)
+            lines.Add(RevokeDefaultGrants(prefix));
         if (schema is not null && role is not null)
             lines.Add($"GRANT USAGE ON SCHEMA {Quote(schema)} TO {Quote(role)};");
         if (role is not null)
-        {
             lines.AddRange(Names.Select(table => $"GRANT SELECT, INSERT, UPDATE, DELETE ON {prefix}{table} TO {Quote(role)};"));
-            lines.Add(RowSecurity(prefix));
-            lines.AddRange(Names.Select(table => $"CREATE POLICY presence_tracker ON {prefix}{table} TO {Quote(role)} USING (true);"));
-        }
 
         return string.Join('\n', lines);
 
@@ -87,22 +79,31 @@ internal static class PostgreSqlSchema
             CREATE INDEX presence_last_seen_by_rank ON {prefix}presence_last_seen (node, rank);
             """;
 
-    // Without a policy, only the owner of a table sees its rows. Some databases grant every new table to a role that browsers use.
-    private static string RowSecurity(string prefix) =>
-        string.Join('\n', Names.Select(table => $"ALTER TABLE {prefix}{table} ENABLE ROW LEVEL SECURITY;"));
+    // Some databases grant every new table to a role that browsers use. Row-level security would stop it too, but makes pg_dump fail.
+    // A role that can only read, and whose privileges a login has, may make the backups, so it is kept. Browsers' roles have no login.
+    private static string RevokeDefaultGrants(string prefix)
+    {
+        var literalPrefix = prefix.Replace("'", "''", StringComparison.Ordinal);
+        var tables = string.Join(", ", Names.Select(table => literalPrefix + table));
+        return $"""
+            DO $presence$ DECLARE other text; BEGIN
+                FOR other IN
+                    SELECT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END FROM pg_class, aclexplode(relacl)
+                    WHERE pg_class.oid = '{literalPrefix}presence_bans'::regclass AND grantee <> relowner GROUP BY grantee
+                    HAVING grantee = 0 OR bool_or(privilege_type <> 'SELECT') OR NOT EXISTS (
+                        SELECT FROM pg_roles WHERE rolcanlogin AND NOT rolsuper AND pg_has_role(pg_roles.oid, grantee, 'USAGE'))
+                LOOP
+                    EXECUTE 'REVOKE ALL ON {tables} FROM ' || other;
+                END LOOP;
+            END $presence$;
+            """;
+    }
 
     private static async Task CreateAsync(PostgreSqlTransaction transaction)
     {
         try
         {
-            await transaction.ExecuteAsync(Tables(prefix: "") + RowSecurity(prefix: "")).ConfigureAwait(false);
-
-            // Row-level security does not apply to these privileges.
-            foreach (var role in await transaction.QueryAsync(OtherRoles, row => row.GetString(0)).ConfigureAwait(false))
-            {
-                var revoke = $"REVOKE TRUNCATE, REFERENCES, TRIGGER ON {string.Join(", ", Names)} FROM {role}";
-                await transaction.ExecuteAsync(revoke).ConfigureAwait(false);
-            }
+            await transaction.ExecuteAsync(Tables(prefix: "") + RevokeDefaultGrants(prefix: "")).ConfigureAwait(false);
         }
         catch (PostgresException error)
             when (error.SqlState is PostgresErrorCodes.InsufficientPrivilege or PostgresErrorCodes.InvalidSchemaName)

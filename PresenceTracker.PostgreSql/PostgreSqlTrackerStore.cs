@@ -45,8 +45,8 @@ public sealed class PostgreSqlTrackerStore : ITrackerStore
     /// <summary>Returns the SQL that creates the store's tables, for a database in which the node's role may not create them.</summary>
     /// <param name="schema">The exact name of the schema, which the script creates if needed. Null for the current schema.</param>
     /// <param name="role">
-    /// The exact name of the node's role, which gets the privileges that it needs. Row-level security then hides the rows from other roles.
-    /// Null leaves all access rules to you.
+    /// The exact name of the node's role, which gets the privileges that it needs. Other roles lose their default privileges,
+    /// except for a read-only login. Null leaves all access rules to you.
     /// </param>
     /// <exception cref="ArgumentException">A name is empty.</exception>
     public static string GetSchemaScript(string? schema = null, string? role = null) =>
