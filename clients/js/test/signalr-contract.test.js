@@ -84,36 +84,26 @@ function checkPassedConnection(signalR) {
     assert.deepEqual([ann.room.status, ann.network.sockets.map(socket => socket.readyState)], ["active", [3, 1]]);
   });
 
-  test("long polling sends each renewed token without a reconnect, and no other field changes", async t => {
-    const ann = setUpConnection(t, signalR, "LongPolling");
-    const wrapper = Object.assign(Object.values(ann.hub.connection).find(field => field?.getCookieString), { added: "text" });
-    await ann.start();
-    await ann.renew();
-    await ann.renew();
-    assert.equal(JSON.parse(ann.token).id, 2);
-    assert.deepEqual([ann.http.lastToken, ann.http.connections, wrapper.added], [ann.token, 1, "text"]);
-  });
-
-  test("long polling sends the token that a second client on the open connection has renewed", async t => {
+  test("long polling outlives its first token without a reconnect", async t => {
     const ann = setUpConnection(t, signalR, "LongPolling");
     await ann.start();
-    ann.client = new PresenceClient(ann.hub);
-    ann.client.start();
-    await ann.wait(1000);
+    const first = ann.token;
     await ann.renew();
-    assert.equal(JSON.parse(ann.token).id, 1);
-    assert.deepEqual([ann.http.lastToken, ann.http.connections], [ann.token, 1]);
+    assert.equal(ann.http.lastToken, first);
+
+    ann.http.expiredToken = first;
+    await ann.done(ann.room.update({ n: 1 }));
+    assert.deepEqual([ann.room.status, ann.http.lastToken, ann.http.connections], ["active", ann.token, 1]);
   });
 
-  for (const [transport, reconnects] of [["LongPolling", 1], ["WebSockets", 0]]) {
-    test(`renewals reconnect ${reconnects} times if the application has started ${transport} with an unknown token`, async t => {
+  for (const transport of ["LongPolling", "WebSockets"]) {
+    test(`renewals do not reconnect if the application has started ${transport} with an unknown token`, async t => {
       const ann = setUpConnection(t, signalR, transport);
       await ann.done(ann.hub.start());
       await ann.start();
       await ann.renew();
       await ann.renew();
-      assert.deepEqual([ann.room.status, ann.http.connections], ["active", 1 + reconnects]);
-      assert.equal(ann.http.lastToken === ann.token, transport === "LongPolling");
+      assert.deepEqual([ann.room.status, ann.http.connections], ["active", 1]);
     });
   }
 

@@ -11,18 +11,8 @@ import { guardSocket, type SocketGuard } from "./socket-guard.js";
 // SignalR supports the WebSocket option, but omits it from its types.
 type Options = IHttpConnectionOptions & { WebSocket?: typeof WebSocket };
 
-interface Interception {
-  /** Kept so that a second client on a connection does not wrap the wrappers of the first. */
-  original: Options;
-
-  /** The last token that SignalR was given. */
-  token?: string;
-}
-
-const interceptions = new WeakMap<HubConnection, Interception>();
-
-// The applications' token callbacks and our wrappers. An open connection keeps the one that it started with.
-const tokenCallbacks = new WeakSet<object>();
+// Kept so that a second client on a connection does not wrap the wrappers of the first.
+const originalOptions = new WeakMap<HubConnection, Options>();
 
 const innerConnectionOf = (hub: HubConnection) => (hub as unknown as { connection?: Record<string, any> }).connection ?? {};
 
@@ -59,14 +49,12 @@ export function interceptWaits(
   }
 
   // Copied, because connections from one builder share their options.
-  const interception: Interception = interceptions.get(hub) ?? { original: connection[field] };
-  const options = (connection[field] = { ...interception.original });
-  interceptions.set(hub, interception);
+  const original: Options = originalOptions.get(hub) ?? connection[field];
+  const options = (connection[field] = { ...original });
+  originalOptions.set(hub, original);
+
   if (typeof options.accessTokenFactory === "function" && wrapTokenCallback) {
-    const getToken = wrapTokenCallback(options.accessTokenFactory);
-    const wrapper = async () => (interception.token = await getToken());
-    tokenCallbacks.add(options.accessTokenFactory).add(wrapper);
-    options.accessTokenFactory = wrapper;
+    options.accessTokenFactory = wrapTokenCallback(options.accessTokenFactory);
   }
 
   options.WebSocket &&= guardSocket(options.WebSocket, {
@@ -74,25 +62,6 @@ export function interceptWaits(
     isHandshakeNext: () => !isOpen(hub),
     attempted: failed => void failedSockets.set(hub, failed),
   });
-}
-
-/**
- * Replaces the token that SignalR sends with the requests of long polling and server-sent events. It would keep the first one, and close
- * the connection when the server rejects that. Returns false if only a new connection can send the new token.
- */
-export function trySetHttpToken(hub: HubConnection, token: string): boolean {
-  const [connection, interception] = [innerConnectionOf(hub), interceptions.get(hub)!];
-  const httpClient = Object.values(connection).find(value => typeof value?.getCookieString === "function") ?? {};
-  const field = findField(httpClient, value => typeof value === "string" && value === interception.token);
-  if (field !== undefined) {
-    httpClient[field] = interception.token = token;
-    return true;
-  }
-
-  // After a redirect, as to Azure SignalR Service, SignalR drops the callback and sends that service's token.
-  const isRedirected = !Object.values(connection).some(value => tokenCallbacks.has(value));
-  const usesWebSocket = Object.values<any>(connection.transport ?? {}).some(value => value?.send && "readyState" in value);
-  return isRedirected || usesWebSocket;
 }
 
 /** Whether any call, including the application's own, has no reply yet. SignalR keeps their callbacks in an object, by number. */

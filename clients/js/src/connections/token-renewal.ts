@@ -5,7 +5,6 @@ import type { Connection } from "./connection.js";
 import { policyOf } from "./error-policy.js";
 import { retryDelay } from "./retry-delay.js";
 import { asError, type Session } from "./session.js";
-import { trySetHttpToken } from "./signalr-internals.js";
 import { callTokenCallback, TokenSource } from "./token-source.js";
 
 const RENEW_AHEAD_MAX_MS = 60_000;
@@ -29,7 +28,7 @@ export interface RenewalObserver {
 /**
  * Calls the application's token callback, and replaces the token of the session (the open connection) before it expires, or on demand.
  * SignalR fetches a token for each connection attempt, and a renewal sends a new one over the open session. A shared session is one that
- * the application has built and also uses. Its HTTP requests carry the token too, so a renewal must replace SignalR's copy, or reconnect.
+ * the application has built and also uses. Its HTTP requests keep their token until one gets 401, and SignalR fetches another.
  */
 export class TokenRenewal {
   readonly #connection: Connection;
@@ -214,7 +213,7 @@ export class TokenRenewal {
       return;
     }
 
-    if (isAccepted && (!session.isShared || trySetHttpToken(session.hub, token))) {
+    if (isAccepted) {
       // The open connection now has a newer token than the latest connection attempt had.
       this.#current = token;
       this.#isOutdated = true;
@@ -223,9 +222,8 @@ export class TokenRenewal {
       return;
     }
 
-    // If the token was accepted, SignalR's copy could not be replaced, which only a reconnect fixes.
     this.#prefetched = isChanged && token !== "" ? token : undefined;
-    if (isAccepted || reconnect === "always" || (reconnect === "ifTokenChanged" && isChanged)) {
+    if (reconnect === "always" || (reconnect === "ifTokenChanged" && isChanged)) {
       this.#connection.reconnectForToken();
     } else if (this.#expiresAt === undefined) {
       await this.#send(session, null);

@@ -20,6 +20,11 @@ const MISSING_KEY = /'key' is null/;
 const explain = (error: RefusedError | undefined): RefusedError | undefined =>
   error && MISSING_KEY.test(error.message) ? new RefusedError(NO_USER, { code: error.code }) : error;
 
+function deniedListing(topic: string): RefusedError {
+  const advice = "Check that the user is signed in, and that AllowTopics or the authorizer allows the topic.";
+  return new RefusedError(`The server does not allow listing the topic ${JSON.stringify(topic)}. ${advice}`, { code: "Forbidden" });
+}
+
 /** The first users of a topic, and the number of all. */
 export interface FirstUsers {
   users: readonly PresenceUser[];
@@ -83,10 +88,13 @@ export class Reader {
   preview(topic: string, preview: number): FirstUsers {
     const [request, view] = this.#view<CountsView>({ kind: "counts", preview, names: [topic] });
     const [isLoaded, summary] = [view?.hasLoaded(topic), view?.select([topic]).get(topic)];
-    const denied = () => new RefusedError(`The server does not allow listing the topic ${JSON.stringify(topic)}.`, { code: "Forbidden" });
+    const denial = isLoaded && !summary ? deniedListing(topic) : undefined;
+
+    // The view only omits the topic, so nothing else reports this.
+    this.#connection.client.internalLog.failure(`Showing ${JSON.stringify(topic)}`, denial, { isObserved: this.#isOptional });
 
     // After a rejected query, the topics of the previous one are still updated.
-    this.#record(request, isLoaded && view?.status !== "pending", !isLoaded ? view?.error : summary ? undefined : denied());
+    this.#record(request, isLoaded && view?.status !== "pending", isLoaded ? denial : view?.error);
     return { users: summary?.users ?? [], count: summary?.keys ?? 0 };
   }
 

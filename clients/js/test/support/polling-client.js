@@ -30,11 +30,18 @@ export function createPollingClient({ HttpClient }, server) {
     connections: 0,
     lastToken: undefined,
 
+    /** A token to which the server responds with 401, as after its expiry. */
+    expiredToken: undefined,
+
     /** The response to the first negotiation, as { url, accessToken }. */
     redirect: undefined,
 
     async send({ method, url, headers, content, abortSignal }) {
       this.lastToken = headers.Authorization.slice("Bearer ".length);
+      if (this.lastToken === this.expiredToken) {
+        return { statusCode: 401 };
+      }
+
       if (url.includes("/negotiate")) {
         const response = negotiate(url, this.redirect);
         this.connections += Number(response !== this.redirect);
