@@ -53,6 +53,8 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
 
     public Trust Trust => Trust.TopicAndKey;
 
+    public bool KeepsFirstCookie => true;
+
     public ClientSession? Session => _session;
 
     public PresenceCaller Caller => _caller;
@@ -71,7 +73,8 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
 
     public bool IsDisposed { get; private set; }
 
-    private bool HasSignInEnded => Credentials.SignInId is { } id && _sessions.SignOuts?.HasEnded(id) == true;
+    private bool HasSignInEnded =>
+        Credentials.Cookie is { IsRevoked: true } || (Credentials.SignInId is { } id && _sessions.SignOuts?.HasEnded(id) == true);
 
     /// <summary>If the page was disposed, this returns a session that rejects every call.</summary>
     public ClientSession GetOrStartSession()
@@ -193,6 +196,9 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
             SignedIn?.Invoke();
         return _caller;
     }
+
+    // The page's user is that of its provider, not that of the cookie.
+    public bool TryReplaceUser(ClaimSet before, ClaimsPrincipal user) => true;
 
     // Only the subscription to a friends list ends through this method. Every other subscription has its own callback.
     public Task<bool> ReportEndedAsync(SubscriptionSpec spec, Refusal reason)

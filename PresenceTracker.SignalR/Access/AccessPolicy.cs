@@ -253,7 +253,8 @@ internal sealed partial class AccessPolicy(
             ).Refusal;
 
         // Throttled by the kind of rule, because a client chooses the topic.
-        if (refusal?.MissingRule is { } missing && _logThrottle.ShouldLog(refusal.Message))
+        var isExpected = requester is { IsAnonymous: true, MayHaveSignedOut: true } && rules.HasUsers;
+        if (refusal?.MissingRule is { } missing && !isExpected && _logThrottle.ShouldLog(refusal.Message))
             LogMissingRule(refusal.Message, LogText.Escape(missing));
 
         // An anonymous caller gets Unauthenticated instead of Forbidden, so that its client knows that a token helps.

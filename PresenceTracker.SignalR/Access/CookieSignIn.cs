@@ -8,6 +8,12 @@ namespace PresenceTracker.SignalR.Access;
 /// <param name="Origin">The origin of the page that signed in; null unless the browser confirmed that it is the application's.</param>
 internal sealed record CookieSignIn(string Id, ClaimsPrincipal User, DateTimeOffset? ExpiresAt, string? Origin)
 {
+    /// <summary>Rises when the user signs in again in that browser and loses a claim, which outdates the earlier cookies.</summary>
+    public int Version { get; init; }
+
+    /// <summary>Keeps the cookie of a request, for a connection. Null if the application cannot revoke it.</summary>
+    public Func<HttpContext, IRevocableCookie>? KeepCookie { get; init; }
+
     /// <returns>Null if the request has no such cookie, or its user comes from another scheme.</returns>
     public static CookieSignIn? Of(HttpContext context)
     {

@@ -6,6 +6,9 @@ internal readonly record struct Requester(PresenceCaller Caller, bool HasApiKey,
 {
     public Trust Trust { get; init; }
 
+    /// <summary>Whether a lack of authentication is likely due to a sign-out, and so shows no missing rule.</summary>
+    public bool MayHaveSignedOut { get; init; }
+
     public bool IsAnonymous => Caller.IsAnonymous;
 
     public Requester ForServerTracking() => WithTopicFromServer(true) with { Caller = Caller with { IsServerTracking = true } };

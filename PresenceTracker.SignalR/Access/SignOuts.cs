@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Security.Claims;
 using System.Security.Cryptography;
 using System.Text;
@@ -19,6 +20,10 @@ internal sealed class SignOuts
 {
     private const string SignInClaim = "sid";
     private const string OfCookie = "cookie";
+
+    // A new version of a sign-in travels like a sign-out, with this prefix and the number as its ID.
+    private const string VersionPrefix = "version-";
+
     private const int CountMax = 100_000;
 
     private static readonly TimeSpan RejectedFor = TimeSpan.FromMinutes(1);
@@ -38,6 +43,7 @@ internal sealed class SignOuts
     private readonly TimeProvider _time;
     private readonly Dictionary<(string Name, string Id), long> _endedAt = [];
     private readonly Queue<((string Name, string Id) SignIn, long At)> _oldestFirst = [];
+    private long? _lastAt;
 
     public SignOuts(Tracker tracker, TimeProvider? time = null)
     {
@@ -49,6 +55,19 @@ internal sealed class SignOuts
 
     /// <summary>Raised with the name of a sign-in, once it is rejected.</summary>
     public event Action<string>? Added;
+
+    /// <summary>Raised with the ID of a cookie's sign-in and its new <see cref="CookieSignIn.Version"/>.</summary>
+    public event Action<string, int>? VersionChanged;
+
+    /// <summary>Whether any user has just signed out, so that their tabs may now be connecting anonymously.</summary>
+    public bool HasRecent
+    {
+        get
+        {
+            lock (_endedAt)
+                return _lastAt is { } at && _time.GetElapsedTime(at) < RejectedFor;
+        }
+    }
 
     public long Timestamp => _time.GetTimestamp();
 
@@ -90,6 +109,12 @@ internal sealed class SignOuts
         await notifying.WaitAsync(NotifyWithin, _tracker.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
+    public void AnnounceVersion(string cookieSignInId, int version)
+    {
+        var notice = string.Create(CultureInfo.InvariantCulture, $"{VersionPrefix}{version}");
+        _tracker.Background.Observe(nameof(SignOuts), _tracker.SignOutAsync(cookieSignInId, notice));
+    }
+
     /// <param name="cookieSignInId">Null if the user does not come from a cookie.</param>
     /// <param name="authenticatedAt">The <see cref="Timestamp"/> at which the principal was authenticated; null for now.</param>
     /// <returns>Null unless the user has signed out.</returns>
@@ -118,6 +143,12 @@ internal sealed class SignOuts
         if (Extensions.TryAdd(name, signInId))
             return;
 
+        if (signInId.StartsWith(VersionPrefix, StringComparison.Ordinal))
+        {
+            VersionChanged?.Invoke(name, int.Parse(signInId.AsSpan(VersionPrefix.Length), CultureInfo.InvariantCulture));
+            return;
+        }
+
         lock (_endedAt)
         {
             while (
@@ -133,6 +164,7 @@ internal sealed class SignOuts
             var at = _time.GetTimestamp() - (long)(age.TotalSeconds * _time.TimestampFrequency);
             at = _endedAt[(name, signInId)] = Math.Max(at, _endedAt.GetValueOrDefault((name, signInId), at));
             _oldestFirst.Enqueue(((name, signInId), at));
+            _lastAt = Math.Max(at, _lastAt ?? at);
         }
 
         Added?.Invoke(name);

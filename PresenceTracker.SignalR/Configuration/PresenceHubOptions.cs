@@ -13,14 +13,22 @@ public sealed class PresenceHubOptions
     private Func<ClaimsPrincipal, string?>? _userIdSelector;
 
     /// <summary>
-    /// Whether access ends when a connection's token or cookie expires. Connections of a <see cref="PresenceHub"/>, sockets and event
-    /// streams then close. Connections of your own hubs and Blazor pages lose their presences and subscriptions. Default: true.
+    /// Whether access ends when a connection's token or cookie expires. Sockets, event streams and the hub connections that use presence
+    /// then close. Blazor pages lose their presences and subscriptions. Default: true.
     /// </summary>
     public bool CloseOnAuthenticationExpiration { get; set; } = true;
 
     /// <summary>
-    /// Whether clients of <c>MapPresenceHub</c> can replace their token without reconnecting. The endpoint's authentication schemes and
-    /// authorization policy check such a token, but middleware, proxies and <c>OnConnectedAsync</c> do not. Default: false.
+    /// How often the cookie of open connections is authenticated again, once for each sign-in and node, so that revoking it ends their
+    /// access. It applies only to a scheme that can revoke a cookie, as with ASP.NET Core Identity, <c>OnValidatePrincipal</c> or a
+    /// <c>SessionStore</c>. Less than a day; zero turns it off. Default: 5 minutes.
+    /// </summary>
+    public TimeSpan CookieRevalidationInterval { get; set; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>
+    /// Whether clients of <c>MapPresenceHub</c> can replace their token without reconnecting. The endpoint's authentication schemes,
+    /// authorization policy and <c>OnAuthenticationRefresh</c> check such a token, but middleware, proxies and <c>OnConnectedAsync</c> do
+    /// not. Default: false.
     /// </summary>
     public bool RenewTokensInPlace { get; set; }
 

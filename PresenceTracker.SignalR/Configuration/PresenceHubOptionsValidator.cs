@@ -34,6 +34,7 @@ internal sealed class PresenceHubOptionsValidator : IValidateOptions<PresenceHub
         Duration(options.DiffWindowPerConnection, mayBeZero: true);
         Duration(options.DiffWindowMax, mayBeZero: true);
         Duration(options.UpdateInterval, mayBeZero: true);
+        Duration(options.CookieRevalidationInterval, mayBeZero: true);
         Duration(options.CountInterval, mayBeZero: false);
         Duration(options.EnricherTimeout, mayBeZero: false);
         Duration(options.DrainTimeout ?? TimeSpan.Zero, mayBeZero: true, nameof(options.DrainTimeout));

@@ -61,10 +61,8 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
             return result;
 
         // The handler may have forwarded to another scheme.
-        var signIn =
-            result.Ticket is { } ticket && ticket.AuthenticationScheme == handler.Scheme.Name
-                ? new SignInCookie(context, handler.Options).Read(ticket)
-                : null;
+        var cookie = new SignInCookie(context, handler.Options);
+        var signIn = result.Ticket is { } ticket && ticket.AuthenticationScheme == handler.Scheme.Name ? Read(cookie, ticket, handler) : null;
         if (signIn is not null)
         {
             context.Features.Set(signIn);
@@ -75,15 +73,12 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
             return result;
 
         socket?.AddScheme(handler.Options);
-        if (!CookieRenewal.IsPending(handler) || !RequestActivity.TryAddRenewal(context, handler))
-            return result;
+        if (CookieRenewal.IsPending(handler) && RequestActivity.TryAddRenewal(context, handler))
+            await LimitRenewalAsync(context, new CookieRenewal(handler, context, recent, signIn)).ConfigureAwait(false);
 
-        var renewal = new CookieRenewal(handler, context, recent, signIn);
-        if (MayBeConnection(context))
-            await renewal.ReadOriginalAsync().ConfigureAwait(false);
-
-        // Callbacks run newest first, so this one precedes the one in which the handler renews its cookie.
-        context.Response.OnStarting(() => renewal.DecideAsync(isAutomatic: IsConnection(context) && !RequestActivity.IsFromUser(context)));
+        // Registered last, so that it runs before a renewal can issue the deleted cookie again.
+        if (signIn is not null && RevalidationResponse.Of(context) is null)
+            context.Response.OnStarting(() => cookie.EndIfDeletedAsync(signIn));
         return result;
     }
 
@@ -98,6 +93,9 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
 
     public async Task SignInAsync(HttpContext context, string? scheme, ClaimsPrincipal principal, AuthenticationProperties? properties)
     {
+        if (RevalidationResponse.Of(context) is not null)
+            return;
+
         if (await CookieHandlerAsync(context, scheme, schemes.GetDefaultSignInSchemeAsync).ConfigureAwait(false) is not { } handler)
         {
             await inner.SignInAsync(context, scheme, principal, properties).ConfigureAwait(false);
@@ -113,6 +111,13 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
 
     public async Task SignOutAsync(HttpContext context, string? scheme, AuthenticationProperties? properties)
     {
+        // Only the connection's cookie is rejected. The browser can have a newer one of the same sign-in, as after changing the password.
+        if (RevalidationResponse.Of(context) is { } revalidation)
+        {
+            revalidation.HasSignedOut = true;
+            return;
+        }
+
         if (await CookieHandlerAsync(context, scheme, schemes.GetDefaultSignOutSchemeAsync).ConfigureAwait(false) is not { } handler)
         {
             await inner.SignOutAsync(context, scheme, properties).ConfigureAwait(false);
@@ -123,6 +128,29 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
             .SignOutAsync(() => inner.SignOutAsync(context, scheme, properties))
             .ConfigureAwait(false);
         recent.NoteReplaced(CookieId.OfRequest(context, handler.Options));
+    }
+
+    private static CookieSignIn Read(SignInCookie cookie, AuthenticationTicket ticket, CookieAuthenticationHandler handler)
+    {
+        var signIn = cookie.Read(ticket);
+        if (!RevocableCookie.IsPossibleWith(handler))
+            return signIn;
+
+        var claims = new ClaimSet(ticket.Principal);
+        var issuedAt = ticket.Properties.IssuedUtc;
+        return signIn with
+        {
+            KeepCookie = connect => new RevocableCookie(connect, handler.Scheme.Name, handler.Options) { Claims = claims, IssuedAt = issuedAt },
+        };
+    }
+
+    private static async Task LimitRenewalAsync(HttpContext context, CookieRenewal renewal)
+    {
+        if (MayBeConnection(context))
+            await renewal.ReadOriginalAsync().ConfigureAwait(false);
+
+        // Callbacks run newest first, so this one precedes the one in which the handler renews its cookie.
+        context.Response.OnStarting(() => renewal.DecideAsync(isAutomatic: IsConnection(context) && !RequestActivity.IsFromUser(context)));
     }
 
     private static async ValueTask<CookieAuthenticationHandler?> CookieHandlerAsync(
@@ -142,6 +170,9 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
 
     private static bool IsConnection(HttpContext context)
     {
+        if (RevalidationResponse.Of(context) is not null)
+            return true;
+
         // An error page replaces the endpoint.
         var endpoint = context.Features.Get<IStatusCodeReExecuteFeature>()?.Endpoint
             ?? context.Features.Get<IExceptionHandlerFeature>()?.Endpoint

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Authentication.Cookies;
+using Microsoft.AspNetCore.Http.Connections;
 
 namespace PresenceTracker.SignalR.Cookies;
 
@@ -22,12 +23,19 @@ internal sealed class RequestActivity
     }
 
     public static bool IsFromUser(HttpContext context) =>
-        context.Features.Get<RequestActivity>() is { HasSend: true } || IsStart(context.Request);
+        context.Features.Get<RequestActivity>() is { HasSend: true } || IsStart(context);
 
-    // The connection's later requests, which have an id, and the credentials check repeat the query of its first request.
-    private static bool IsStart(HttpRequest request) =>
-        bool.TryParse(request.Query["presence_start"], out var isStart)
-        && isStart
-        && !request.Query.ContainsKey("id")
-        && !HttpMethods.IsHead(request.Method);
+    private static bool IsStart(HttpContext context)
+    {
+        var request = context.Request;
+        if (!bool.TryParse(request.Query["presence_start"], out var isStart) || !isStart)
+            return false;
+
+        // Polls, which have an id, the credentials check, a refresh and a revalidation all repeat the query of the first request.
+        if (request.Query.ContainsKey("id") || HttpMethods.IsHead(request.Method))
+            return false;
+
+        var isRefresh = context.GetEndpoint()?.Metadata.GetMetadata<AuthenticationRefreshMetadata>() is not null;
+        return !isRefresh && RevalidationResponse.Of(context) is null;
+    }
 }

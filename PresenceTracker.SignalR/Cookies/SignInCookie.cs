@@ -1,9 +1,12 @@
+using System.Globalization;
 using System.Security.Claims;
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authentication.Cookies;
+using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using Microsoft.Net.Http.Headers;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Cookies;
@@ -16,11 +19,13 @@ internal sealed class SignInCookie(HttpContext context, CookieAuthenticationOpti
 {
     private const string IdProperty = ".presence.id";
     private const string OriginProperty = ".presence.origin";
+    private const string VersionProperty = ".presence.version";
 
     public static void Write(CookieSignIn signIn, AuthenticationProperties properties)
     {
         properties.SetString(IdProperty, signIn.Id);
         properties.SetString(OriginProperty, signIn.Origin);
+        properties.SetString(VersionProperty, signIn.Version == 0 ? null : signIn.Version.ToString(CultureInfo.InvariantCulture));
     }
 
     /// <summary>A cookie that was issued without an ID is identified by its hash, which its renewal then stores.</summary>
@@ -30,9 +35,12 @@ internal sealed class SignInCookie(HttpContext context, CookieAuthenticationOpti
             ticket.Principal,
             ticket.Properties.ExpiresUtc,
             ticket.Properties.GetString(OriginProperty)
-        );
+        )
+        {
+            Version = int.Parse(ticket.Properties.GetString(VersionProperty) ?? "0", CultureInfo.InvariantCulture),
+        };
 
-    /// <summary>A new cookie for the same user continues the sign-in, so that a change of claims does not end the user's tabs.</summary>
+    /// <summary>A new cookie for the same user continues the sign-in, so that a change of claims does not sign its tabs out.</summary>
     /// <param name="issue">Issues the cookie with the properties, and sets their expiry.</param>
     public async Task SignInAsync(ClaimsPrincipal user, AuthenticationProperties properties, Func<Task> issue)
     {
@@ -40,12 +48,40 @@ internal sealed class SignInCookie(HttpContext context, CookieAuthenticationOpti
         var signOuts = previous is null ? null : SignOuts.Find(context.RequestServices);
         var kept = signOuts?.HasEnded(previous!.Id) == false && IsSameUser(previous.User, user) ? previous : null;
         var origin = RequestOrigin.HiddenByProxy(context.Request) ?? previous?.Origin;
-        Write(new(kept?.Id ?? RandomNumberGenerator.GetHexString(32), user, ExpiresAt: null, origin), properties);
+        var losesClaims = kept is not null && !new ClaimSet(user).Contains(new(kept.User));
+        var version = (kept?.Version ?? 0) + (losesClaims ? 1 : 0);
+        Write(new(kept?.Id ?? RandomNumberGenerator.GetHexString(32), user, ExpiresAt: null, origin) { Version = version }, properties);
         await issue().ConfigureAwait(false);
         if (kept is null)
             await EndAsync(previous).ConfigureAwait(false);
         else if (properties.ExpiresUtc is { } expiresAt)
             signOuts!.Extensions.Announce(kept.Id, expiresAt);
+
+        // The tabs reconnect, so the browser must have the new cookie by then.
+        if (losesClaims)
+            context.Response.OnCompleted(AnnounceVersionAsync);
+
+        Task AnnounceVersionAsync()
+        {
+            // If the application signs in again in every request, two reconnecting tabs would keep closing each other.
+            var metadata = context.GetEndpoint()?.Metadata;
+            if (metadata?.Any(item => item is HubMetadata or ConnectionEndpointAttribute) != true)
+                signOuts!.AnnounceVersion(kept!.Id, version);
+            return Task.CompletedTask;
+        }
+    }
+
+    /// <summary>Call it when the response starts. An application can delete the cookie itself, instead of signing out.</summary>
+    public Task EndIfDeletedAsync(CookieSignIn signIn)
+    {
+        if (context.Response.Headers.SetCookie.Count == 0)
+            return Task.CompletedTask;
+
+        var own = scheme.Cookie.Build(context);
+        var last = context.Response.GetTypedHeaders().SetCookie.LastOrDefault(IsOwn);
+        return last is { Value.Length: 0 } ? EndAsync(signIn) : Task.CompletedTask;
+
+        bool IsOwn(SetCookieHeaderValue set) => set.Name == scheme.Cookie.Name && set.Path == own.Path && set.Domain == own.Domain;
     }
 
     public async Task SignOutAsync(Func<Task> delete)

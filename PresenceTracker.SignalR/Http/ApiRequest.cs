@@ -235,7 +235,8 @@ internal sealed class ApiRequest(HttpContext context)
         if (!Policy.HasAuthorizer && caller.IsAnonymous && credentials.SignInId is null)
         {
             (await Bans.WaitUntilLoadedAsync(Tracker, mayActFirst: false, Aborted).ConfigureAwait(false))?.Throw();
-            var allowed = await check(RequesterOf(caller) with { Trust = Trust }, Aborted).ConfigureAwait(false);
+            var anonymous = RequesterOf(caller) with { Trust = Trust, MayHaveSignedOut = Sessions.SignOuts?.HasRecent == true };
+            var allowed = await check(anonymous, Aborted).ConfigureAwait(false);
             return (allowed, reads ? await Policy.GetHiddenKeysAsync(caller, Aborted).ConfigureAwait(false) : HiddenKeys.None);
         }
 

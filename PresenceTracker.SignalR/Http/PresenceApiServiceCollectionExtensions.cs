@@ -30,6 +30,7 @@ public static class PresenceApiServiceCollectionExtensions
         DrainService.AddTo(services);
         services.AddHostedService<RuntimeNotice>();
         ConnectionAuthentication.AddTo(services);
+        TraceRedaction.AddTo(services);
         services
             .AddOptions<PresenceApiOptions>()
             .Configure(options => configure?.Invoke(options))

@@ -35,7 +35,7 @@ public static class PresenceHubEndpointRouteBuilderExtensions
         endpoints.LogIfMissing<HubPresence>("AddSignalR().AddPresence()");
         var presence = endpoints.ServiceProvider.GetRequiredService<IOptions<PresenceHubOptions>>().Value;
         var usesAzure = AzureSignalRGuards.IsServiceInUse(endpoints.ServiceProvider);
-        var canRenewTokens = false;
+        RenewableEndpoint? renewable = null;
         var liftLimitAfter = LimitedWebSocket.LiftAfterMax;
         var hub = endpoints.MapHub<PresenceHub>(pattern, options =>
         {
@@ -43,10 +43,10 @@ public static class PresenceHubEndpointRouteBuilderExtensions
             options.CloseOnAuthenticationExpiration = presence.CloseOnAuthenticationExpiration && usesAzure;
             configure?.Invoke(options);
             liftLimitAfter = LimitedWebSocket.LiftDelayFor(options.TransportSendTimeout);
-            canRenewTokens = !usesAzure && !options.CloseOnAuthenticationExpiration;
+            renewable = usesAzure || options.CloseOnAuthenticationExpiration ? null : new(options);
         });
-        if (canRenewTokens && endpoints.ServiceProvider.GetService<SignalRInternals>() is { CanSetUser: true })
-            hub.WithMetadata(HubTokenValidator.RenewableEndpoint);
+        if (renewable is not null && endpoints.ServiceProvider.GetService<SignalRInternals>() is { CanSetUser: true })
+            hub.WithMetadata(renewable);
 
         // HubAdmission wraps other hubs, but here the WebSocket middleware must run after DirectUpgrade.
         hub.WithMetadata(PresenceWebSocketFeature.Metadata);

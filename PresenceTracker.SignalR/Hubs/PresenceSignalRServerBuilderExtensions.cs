@@ -30,6 +30,7 @@ public static class PresenceSignalRServerBuilderExtensions
         ConnectionAuthentication.AddTo(builder.Services);
         builder.Services.AddHostedService<RuntimeNotice>();
         ScriptCaching.AddTo(builder.Services);
+        TraceRedaction.AddTo(builder.Services);
         PresenceUserIdProvider.AddTo(builder.Services);
         builder.Services.AddHostedService<ClientTimeoutNotice>();
         builder.Services.AddSingleton<HubConnections>();

@@ -1,3 +1,5 @@
+using System.Security.Claims;
+
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
@@ -9,9 +11,11 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     private static readonly TimeSpan UntrackedRoomTimeout = TimeSpan.FromSeconds(1);
 
     private readonly SessionExpiry _expiry;
+    private readonly bool _followsSignOut;
     private RejectedKeyFinder? _rejectedKeys;
     private SessionLogins? _logins;
     private volatile Refusal? _signInEnd;
+    private RevalidatedClaims? _revalidated;
     private long _viewBytes;
     private long _shedBeforeYield;
 
@@ -23,6 +27,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
         Pacer = new MessagePacer(Tracker.Protection, registry.Time);
         Driver = new SessionDriver(this, Tracker.SystemClock);
         _expiry = new SessionExpiry(this);
+        _followsSignOut = registry.SignOuts?.HasRecent == true;
     }
 
     public string Id { get; }
@@ -62,11 +67,14 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
 
     public SendBudget Budget => Registry.Budget;
 
-    public Requester Requester => new(Client.Caller, Client.Credentials.HasApiKey, Driver.Core.UserIds) { Trust = Client.Trust };
+    public Requester Requester => new(Client.Caller, Client.Credentials.HasApiKey, Driver.Core.UserIds) { Trust = Client.Trust, MayHaveSignedOut = _followsSignOut || Client.IsReconnect || Driver.Core.UserIds is not [] };
+
+    /// <summary>False for a connection of the application that has no subscription, and whose hub is not known to use presence.</summary>
+    public bool UsesPresence => !Client.MayOutliveSignIn || Driver.Read(HasSubscription);
 
     public Refusal? CloseReason => Driver.Core.CloseReason;
 
-    /// <summary>Why a connection that outlives its sign-in has lost its subscriptions, and gets no more; null until then.</summary>
+    /// <summary>Why a connection that outlives its sign-in gets no subscription; null until then.</summary>
     public Refusal? SignInEnd => _signInEnd;
 
     /// <summary>Whether the connection is broken. It may resume on another socket.</summary>
@@ -170,10 +178,13 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
 
     public void Close(Refusal reason) => Driver.Apply(core => core.Close(reason));
 
-    /// <summary>Closes the session or, if its connection outlives the sign-in, ends all its access. A kick can still close it.</summary>
+    /// <summary>
+    /// Closes the session, so that its client reconnects or learns why it cannot. A connection of the application that has nothing to lose
+    /// stays open, and gets no subscription.
+    /// </summary>
     public void EndSignIn(Refusal reason)
     {
-        if (!Client.OutlivesSignIn)
+        if (!Client.MayOutliveSignIn)
         {
             Close(reason);
         }
@@ -181,10 +192,32 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
         {
             Driver.Apply(core =>
             {
-                core.Revoke(_ => true, reason, includesServerTracking: true);
-                core.RaiseEpoch(); // Discards the answers for calls in progress.
+                if (HasSubscription(core))
+                    core.Close(reason);
+                else
+                    core.RaiseEpoch(); // Discards the answers for calls in progress.
             });
         }
+    }
+
+    /// <summary>Lets a connection that has outlived its sign-in subscribe again, if its new credentials are valid.</summary>
+    public void ResumeSignIn()
+    {
+        if (SignInEnd is not null && !_expiry.HasExpired && Registry.WhySignedOut(Client) is null)
+            _signInEnd = null;
+    }
+
+    /// <param name="original">The claims with which the cookie has opened the connection.</param>
+    public void ApplyRevalidatedUser(ClaimSet original, ClaimsPrincipal user)
+    {
+        var before = _revalidated?.Original == original ? _revalidated.Latest : original;
+        var latest = new ClaimSet(user);
+        if (latest.Equals(before))
+            return;
+
+        _revalidated = new(original, latest);
+        if (!Client.TryReplaceUser(before, user))
+            EndSignIn(Credentials.OtherClaims);
     }
 
     /// <summary>The connection has ended for good. Stops the feeds and starts the leave grace of its presences.</summary>
@@ -290,4 +323,8 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
         if (CloseReason is null)
             Registry.Metrics.Ended(reason.Code);
     }
+
+    private static bool HasSubscription(SessionCore core) => core.Slots.Values.Any(slot => slot.Grant is not null);
+
+    private sealed record RevalidatedClaims(ClaimSet Original, ClaimSet Latest);
 }

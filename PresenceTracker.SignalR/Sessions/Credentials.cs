@@ -16,8 +16,15 @@ internal readonly record struct Credentials(bool HasApiKey, bool IsBackend, Date
 {
     public static Refusal Expired { get; } = new(PresenceErrorCode.TokenExpired, "The token has expired. Connect again with a new one.");
 
+    public static Refusal OtherClaims { get; } = new(PresenceErrorCode.Unavailable, "The user's claims have changed. Connect again.");
+
     /// <summary>The ID of its <see cref="CookieSignIn"/>; null if its user does not come from a cookie.</summary>
     public string? SignInId { get; init; }
+
+    /// <inheritdoc cref="CookieSignIn.Version"/>
+    public int SignInVersion { get; init; }
+
+    public IRevocableCookie? Cookie { get; init; }
 
     /// <summary>Why it may not use presence, although the application's own hub has accepted its connection.</summary>
     public Refusal? Rejection { get; init; }
@@ -33,6 +40,8 @@ internal readonly record struct Credentials(bool HasApiKey, bool IsBackend, Date
         credentials = OfApiKey(context.Request, services.GetRequiredService<IOptions<PresenceApiOptions>>().Value) with
         {
             SignInId = signIn?.Id,
+            SignInVersion = signIn?.Version ?? 0,
+            Cookie = signIn?.KeepCookie?.Invoke(context),
         };
         if (!services.GetRequiredService<IOptions<PresenceHubOptions>>().Value.CloseOnAuthenticationExpiration)
             return true;

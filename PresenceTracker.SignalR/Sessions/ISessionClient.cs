@@ -1,3 +1,5 @@
+using System.Security.Claims;
+
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>What a <see cref="ClientSession"/> needs from the endpoint that serves its client.</summary>
@@ -17,8 +19,14 @@ internal interface ISessionClient
     /// <summary>The <see cref="SignOuts.Timestamp"/> of its authentication, if that can be long before the session starts.</summary>
     long? AuthenticatedAt => null;
 
-    /// <summary>Whether the connection is the application's, and so stays open when its sign-in ends.</summary>
-    bool OutlivesSignIn => false;
+    /// <summary>Whether the connection is the application's, and stays open when its sign-in ends unless it has a subscription.</summary>
+    bool MayOutliveSignIn => false;
+
+    /// <summary>Whether it lasts until the browser's renewed cookie expires. Other clients reconnect, which also updates their claims.</summary>
+    bool KeepsFirstCookie => false;
+
+    /// <summary>Whether the client has had an earlier connection, perhaps with a user.</summary>
+    bool IsReconnect => false;
 
     /// <summary>Canceled when the connection has broken.</summary>
     CancellationToken Aborted => default;
@@ -31,6 +39,11 @@ internal interface ISessionClient
 
     /// <summary>Forgets an expired token that arrived on the open connection, if the connection is to stay open.</summary>
     void DropExpiredToken() { }
+
+    /// <summary>Continues with the claims that the application now gives the connection's cookie.</summary>
+    /// <param name="before">The cookie's previous claims.</param>
+    /// <returns>False if only a new connection can get them.</returns>
+    bool TryReplaceUser(ClaimSet before, ClaimsPrincipal user) => false;
 
     /// <summary>Reports that the server has ended a subscription.</summary>
     /// <returns>False if the protocol cannot say so, and the connection must close.</returns>

@@ -23,12 +23,13 @@ internal sealed class SessionExpiry(ClientSession session)
     private readonly Lock _gate = new();
     private ITimer? _timer;
 
+    public bool HasExpired => TimeLeft is { Ticks: <= 0 };
+
     private bool MustAuthenticate =>
         session.Registry.Options.AllowAnonymous == false
         && session is { Kind: ClientKind.Socket or ClientKind.LongPoll, Requester: { UserIds: [], IsAnonymous: true, HasApiKey: false } };
 
-    // Other clients reconnect with the renewed cookie, which also gives them its claims.
-    private bool KeepsFirstCookie => session.Client.OutlivesSignIn || session.Kind == ClientKind.Blazor;
+    private bool KeepsFirstCookie => session.Client.KeepsFirstCookie;
 
     private Refusal Expired => session.Kind == ClientKind.Blazor ? PageExpired : Credentials.Expired;
 
@@ -46,7 +47,7 @@ internal sealed class SessionExpiry(ClientSession session)
     public void Schedule()
     {
         // Such a session can start after the expiry, and its first call could overtake the timer.
-        if (KeepsFirstCookie && session.CloseReason is null && TimeLeft is { Ticks: <= 0 })
+        if (KeepsFirstCookie && session.CloseReason is null && HasExpired)
             session.EndSignIn(Expired);
 
         session.Registry.Unauthenticated.Set(Evict, session.CloseReason is null && MustAuthenticate ? UnauthenticatedBytes : 0);
@@ -71,7 +72,7 @@ internal sealed class SessionExpiry(ClientSession session)
     {
         if (MustAuthenticate)
             session.Close(AccessPolicy.Anonymous);
-        else if (TimeLeft is not { Ticks: <= 0 })
+        else if (!HasExpired)
             Schedule();
         else if (session.Registry.Options.CloseOnAuthenticationExpiration)
             session.EndSignIn(Expired);

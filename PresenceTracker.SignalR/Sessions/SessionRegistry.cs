@@ -33,6 +33,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     // With the time of the loss, so that a late removal spares what began after it.
     private readonly ConcurrentDictionary<ClientSession, LeaseStamp> _withoutSocket = new();
     private readonly ILogger _logger;
+    private readonly CookieRevalidation _revalidation;
 
     public SessionRegistry(
         Tracker tracker,
@@ -68,6 +69,8 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         tracker.ConnectionRemoved += OnConnectionRemoved;
         SignOuts = signOuts;
         signOuts?.Added += name => Array.ForEach(Of(name), CloseIfSignedOut);
+        signOuts?.VersionChanged += OnSignInVersionChanged;
+        _revalidation = new CookieRevalidation(this, name => Of(name), logger);
         tracker.Events.UserKicked += (userId, kick) =>
             Array.ForEach(Of(userId, kick.Cutoff), session => session.Driver.Apply(core => core.Kick(userId, Kicked(kick.Reason))));
         tracker.BanChanged += OnBanned;
@@ -169,6 +172,8 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
 
         // A sign-out that has just arrived did not find the session.
         CloseIfSignedOut(session);
+        if (session.Client.Credentials is { Cookie: not null } credentials && credentials.SignInId == userId)
+            _revalidation.Watch(userId);
     }
 
     public void OnSocketChanged(ClientSession session, bool isConnected)
@@ -183,10 +188,18 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
 
     public void CloseIfSignedOut(ClientSession session)
     {
-        var (caller, credentials) = (session.Client.Caller, session.Client.Credentials);
-        var signedOut = SignOuts?.RefusalOf(credentials.SignInId, caller.UserId, caller.User, session.Client.AuthenticatedAt);
-        if ((credentials.Rejection ?? signedOut) is { } reason)
+        if (WhySignedOut(session.Client) is { } reason)
             session.EndSignIn(reason);
+    }
+
+    /// <returns>Null unless the client's sign-in has ended, for a reason other than its expiry.</returns>
+    public Refusal? WhySignedOut(ISessionClient client)
+    {
+        var (caller, credentials) = (client.Caller, client.Credentials);
+        if (credentials.Cookie is { IsRevoked: true })
+            return CookieRevalidation.Revoked;
+
+        return credentials.Rejection ?? SignOuts?.RefusalOf(credentials.SignInId, caller.UserId, caller.User, client.AuthenticatedAt);
     }
 
     public void Remove(ClientSession session, IEnumerable<string> userIds)
@@ -208,6 +221,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         Metrics.Dispose();
         Budget.Dispose();
         Senders.Dispose();
+        _revalidation.Dispose();
     }
 
     [LoggerMessage(
@@ -243,6 +257,17 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     public partial void LogIsInvisibleFailed(Exception exception, string topic);
 
     private static Refusal Removed(string text) => Kicked(text.Length > 0 ? text : "The server removed this presence.");
+
+    // A Blazor page has the user of its AuthenticationStateProvider, which a new session would not change.
+    private void OnSignInVersionChanged(string signInId, int version)
+    {
+        foreach (var session in Of(signInId).Where(session => session.Kind != ClientKind.Blazor))
+        {
+            var credentials = session.Client.Credentials;
+            if (credentials.SignInId == signInId && credentials.SignInVersion < version)
+                session.EndSignIn(Credentials.OtherClaims);
+        }
+    }
 
     private void OnBanned(string key, PresenceBan _) => Array.ForEach(Of(key), session => session.Reauthorize());
 

@@ -64,7 +64,7 @@ internal sealed partial class SocketUser
         {
             var result = await _authenticator.AuthenticateAsync(token, EndpointPolicy.UseDefaultSchemeAsync, aborted).ConfigureAwait(false);
             var expiresAt = BearerAuthenticator.ExpiryOf(result);
-            var credentials = _initialIdentity.Credentials with { ExpiresAt = expiresAt, SignInId = null };
+            var credentials = _initialIdentity.Credentials with { ExpiresAt = expiresAt, SignInId = null, Cookie = null };
             var signedOut = _signOuts.RefusalOf(cookieSignInId: null, _options.UserIdOf(result.Principal), result.Principal);
             var next =
                 result.Principal is { } user && signedOut is null && !(expiresAt <= _time.GetUtcNow())

@@ -95,6 +95,7 @@ public sealed class ElementPageTests(Chromium chromium) : ElementTest(chromium)
         await Task.WhenAll(cases.Where(each => each.State == "invalid").Select(each => LogsAsync(each.Error)));
         await LogsAsync("Invalid attribute for=\"nothing\"");
         await LogsAsync("has no effect without join");
+        await LogsAsync("does not allow listing the topic \"secret\". Check that the user is signed in");
         Assert.False(Tracker.IsOnline("ann"));
     }
 

@@ -78,6 +78,9 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
     public LiveConnection? Open(ConnectionContext connection) =>
         UsesAzure ? null : gate.Open(() => HubClient.End(connection.Features, connection.Abort), connection.ConnectionClosed);
 
+    /// <summary>False if the hub is not known to use presence. It still can, through a service that it resolves.</summary>
+    public bool UsesPresence(Type hub) => _hubs[hub].Memory;
+
     /// <summary>Counts the memory of a connection as ours, if its hub uses presence. Dispose the result when it has ended.</summary>
     public IDisposable? CountMemory(Type hub) => _hubs[hub].Memory ? gate.CountMemory() : null;
 
@@ -129,7 +132,7 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
         HubOf(endpoint) is { } hub && SignOuts.Find(services) is not null
             ? new HubSignInGuard(
                 hub,
-                _hubs[hub].Memory,
+                UsesPresence(hub),
                 OptionsOf(endpoint).Any(options => options.CloseOnAuthenticationExpiration),
                 UsesAzure
             ).Wrap(next)

@@ -5,8 +5,8 @@ using PresenceTracker.SignalR.Sessions.Inspection;
 namespace PresenceTracker.SignalR.Hubs.Admission;
 
 /// <summary>
-/// Checks the origin and the sign-in of each request to a hub, and passes its credentials to the connection. An application's own hub
-/// decides for itself whom it accepts, so there an ended sign-in only keeps the connection from using presence.
+/// Checks the origin and the sign-in of each request to a hub, and passes its credentials to the connection. A hub that is not known
+/// to use presence decides for itself whom it accepts, so there an ended sign-in only keeps the connection from using presence.
 /// </summary>
 /// <param name="usesPresence">False if the hub is not known to use presence. It still can, as Blazor's does.</param>
 /// <param name="isClosedBySignalR">Whether the endpoint has SignalR's <c>CloseOnAuthenticationExpiration</c>.</param>
@@ -29,17 +29,12 @@ internal sealed class HubSignInGuard(Type hub, bool usesPresence, bool isClosedB
     private Task ServeAsync(HttpContext context, RequestDelegate next, Refusal? rejection)
     {
         var hasExpired = !Credentials.TryRead(context, out var credentials);
-        if (_isPresenceHub)
-        {
-            // A request with an id belongs to a connection. Its session closes it, and a poll must still be able to fetch the reason.
-            var signedOut = context.Request.Query.ContainsKey("id") ? null : SignOuts.RefusalOf(context);
-            if ((signedOut ?? (hasExpired ? Credentials.Expired : null)) is { } unauthenticated)
-                return RejectionLog.RejectAsync(context, unauthenticated);
+        if (usesPresence && RefusalOf(context, hasExpired) is { } unauthenticated)
+            return RejectionLog.RejectAsync(context, unauthenticated);
 
-            // Our clients check their credentials with HEAD after a failed WebSocket. That must not take a place in the admission queue.
-            if (HttpMethods.IsHead(context.Request.Method))
-                return TypedResults.NoContent().ExecuteAsync(context);
-        }
+        // Our clients check their credentials with HEAD after a failed WebSocket. That must not take a place in the admission queue.
+        if (_isPresenceHub && HttpMethods.IsHead(context.Request.Method))
+            return TypedResults.NoContent().ExecuteAsync(context);
 
         // After SignalR's close, a client that reconnects with a new token stays listed, because of the leave grace.
         var expiresAt = isClosedBySignalR && (usesAzure || !_isPresenceHub) ? null : credentials.ExpiresAt;
@@ -49,5 +44,16 @@ internal sealed class HubSignInGuard(Type hub, bool usesPresence, bool isClosedB
         else
             HubCredentials.Store(context, credentials);
         return next(context);
+    }
+
+    // A connection that opened would be closed at once, and its client would reconnect in a tight loop.
+    private Refusal? RefusalOf(HttpContext context, bool hasExpired)
+    {
+        var expired = hasExpired ? Credentials.Expired : null;
+        if (!context.Request.Query.ContainsKey("id"))
+            return SignOuts.RefusalOf(context) ?? expired;
+
+        // The request belongs to a connection, which its session closes. After a 401, a client of ours repeats it with its renewed token.
+        return _isPresenceHub ? expired : null;
     }
 }

@@ -1,3 +1,4 @@
+using System.Security.Claims;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.SignalR;
@@ -33,6 +34,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         Extras =
             (IsSet("since") ? MetaExtras.Since : MetaExtras.None)
             | (IsSet("nodes") && sessions.Options.RevealsNodes ? MetaExtras.Node : MetaExtras.None);
+        IsReconnect = http?.Request.Query.ContainsKey("presence_client") == true && !IsSet("presence_start");
         Presences = new ConnectionPresences(sessions, feeds, policy, this);
         _activity?.Pacer = Session.Pacer;
         if (http?.Features.Get<LimitedWebSocket>() is { } socket)
@@ -59,7 +61,11 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 
     public Credentials Credentials => Identity.Credentials;
 
-    public bool OutlivesSignIn => !HubType.IsAssignableTo(typeof(PresenceHub));
+    public required bool MayOutliveSignIn { get; init; }
+
+    public bool KeepsFirstCookie => !HubType.IsAssignableTo(typeof(PresenceHub));
+
+    public bool IsReconnect { get; }
 
     public MetaExtras Extras { get; }
 
@@ -93,6 +99,8 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
             abort();
         }
     }
+
+    public bool TryReplaceUser(ClaimSet before, ClaimsPrincipal user) => Identity.TryReplaceUser(before, user);
 
     public async ValueTask SendAsync(FeedMessage message)
     {
@@ -174,7 +182,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         }
 
         if (!WantsNotices)
-            return Session.SignInEnd is not null;
+            return false;
 
         var kind =
             spec.Topic is null ? "keys"

@@ -19,7 +19,8 @@ internal sealed class HubConnections(
     TopicFeeds feeds,
     AccessPolicy policy,
     IOptions<PresenceApiOptions> api,
-    AzureSignalRGuards azure
+    AzureSignalRGuards azure,
+    HubAdmission admission
 )
 {
     private static readonly InvocationMessage Sample = new("presence_state", [PresencePayload.Keys(["ann"])]);
@@ -33,7 +34,7 @@ internal sealed class HubConnections(
         var credentials = HubCredentials.Of(connection.GetHttpContext(), connection.User, api.Value);
         if (api.Value.ApiKey is not null && azure.HasCheckedApiKey(hubType))
             credentials = credentials with { HasApiKey = true };
-        var client = new HubClient(connection, credentials, sessions, feeds, policy) { HubType = hubType };
+        var client = new HubClient(connection, credentials, sessions, feeds, policy) { HubType = hubType, MayOutliveSignIn = !admission.UsesPresence(hubType) };
         var presences = client.Presences;
         _connections[connection.ConnectionId] = (client, NameIfUnsupported(connection.Protocol));
 
@@ -47,9 +48,7 @@ internal sealed class HubConnections(
         {
             presences.Session.Start();
             HubClientIds.ReadFromRequest(client, hubType);
-            connection
-                .Features.Get<IConnectionHeartbeatFeature>()
-                ?.OnHeartbeat(static client => ((HubClient)client).Identity.Check(), client);
+            client.Identity.FollowRequests();
         }
 
         HubSocket.Watch(connection, presences);

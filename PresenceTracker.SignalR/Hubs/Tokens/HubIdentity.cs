@@ -1,5 +1,7 @@
 using System.Security.Claims;
 using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http.Connections;
+using Microsoft.AspNetCore.Http.Connections.Features;
 using Microsoft.AspNetCore.SignalR;
 using PresenceTracker.SignalR.Hubs.Calls;
 using PresenceTracker.SignalR.Hubs.Clients;
@@ -7,15 +9,15 @@ using PresenceTracker.SignalR.Hubs.Clients;
 namespace PresenceTracker.SignalR.Hubs.Tokens;
 
 /// <summary>
-/// The current user of a hub connection. Its claims have three sources: the first HTTP request; a later request (each long poll, stateful
-/// reconnect or an authentication refresh brings a principal); and a renewal, which is a token sent in a hub call. A request may still
-/// carry an old token, so it overrides a renewal only if its token expires after all that the connection had by then. Claims of a different
-/// user are never used, and close the session: SignalR sets the user id once, at connect, and bans apply to that id.
+/// The current user of a hub connection. Its claims come from the first HTTP request, from a later request (an authentication refresh, a
+/// long poll or a stateful reconnect), or from a replacement (a token that is sent in a hub call, or a revalidated cookie). Every change
+/// goes through <see cref="ApplyChangeAsync"/>. A request may still carry an old token, so it overrides a renewal only if its token expires
+/// after all that the connection had by then. Claims of a different user are never used, and end the sign-in: SignalR sets the user id
+/// once, at connect, and bans apply to that id.
 /// </summary>
 internal sealed class HubIdentity
 {
     private static readonly Refusal OtherUser = new(PresenceErrorCode.Unauthenticated, "The connection's user has changed. Connect again.");
-    private static readonly Refusal OtherClaims = new(PresenceErrorCode.Unavailable, "The user's claims have changed. Connect again.");
 
     private readonly Lock _contextUserGate = new();
     private readonly HubClient _client;
@@ -28,7 +30,7 @@ internal sealed class HubIdentity
     // Null unless renewals are accepted: the endpoint supports them (_isRenewable), and the option RenewTokensInPlace is set.
     private readonly HubTokenValidator? _tokens;
     private ClaimsPrincipal? _lastCheckedUser;
-    private volatile Renewal? _renewal;
+    private volatile Replacement? _replacement;
 
     // Context.User with its claims before any hub code saw it, to detect whether hub code has changed them.
     private (ClaimsPrincipal User, Claim[] Claims) _issued;
@@ -39,25 +41,38 @@ internal sealed class HubIdentity
         (_client, _initialCredentials, _options) = (client, credentials, options);
         _user = connection.Features.Get<IConnectionUserFeature>();
         var request = connection.GetHttpContext();
-        _isRenewable = request?.GetEndpoint()?.Metadata.Contains(HubTokenValidator.RenewableEndpoint) == true;
-        _tokens = _isRenewable && options.RenewTokensInPlace ? new HubTokenValidator(request!) : null;
+        _isRenewable = request?.GetEndpoint()?.Metadata.GetMetadata<RenewableEndpoint>() is not null;
+        _tokens = _isRenewable && options.RenewTokensInPlace ? new HubTokenValidator(request!, connection) : null;
         _initialCaller = new PresenceCaller(connection.ConnectionId, connection.UserIdentifier, _user?.User ?? connection.User);
         (_lastCheckedUser, _issued) = (_initialCaller.User, SnapshotOf(connection.User));
     }
 
-    public PresenceCaller Caller =>
-        (CurrentRenewal?.User ?? LaterRequestUser) is { } user ? _initialCaller with { User = user } : _initialCaller;
+    /// <summary>Raised when the claims or the credentials have changed, before the subscriptions are checked again.</summary>
+    public event Action? Changed;
 
-    public Credentials Credentials =>
-        _initialCredentials with
+    public PresenceCaller Caller =>
+        (CurrentReplacement?.User ?? LaterRequestUser) is { } user ? _initialCaller with { User = user } : _initialCaller;
+
+    public Credentials Credentials
+    {
+        get
         {
-            ExpiresAt = CurrentRenewal is { } renewal ? renewal.ExpiresAt : RequestExpiry,
-        };
+            // A later request can have the cookie of a later sign-in.
+            var latest = HubCredentials.Find(LaterRequestUser) ?? _initialCredentials;
+            return _initialCredentials with
+            {
+                ExpiresAt = CurrentReplacement is { } replacement ? replacement.ExpiresAt : RequestExpiry,
+                SignInId = latest.SignInId,
+                SignInVersion = latest.SignInVersion,
+                Cookie = latest.Cookie,
+            };
+        }
+    }
 
     private ClientSession Session => _client.Session;
 
     private ClaimsPrincipal? LaterRequestUser =>
-        _user?.User is { } user && user != _initialCaller.User && IdentityOf(user) == IdentityOf(_initialCaller.User) ? user : null;
+        _user?.User is { } user && user != _initialCaller.User && IsSameUser(user) ? user : null;
 
     // A later request can change an expiry, but cannot add one.
     private DateTimeOffset? RequestExpiry =>
@@ -65,21 +80,42 @@ internal sealed class HubIdentity
             ? HubCredentials.ExpiryOf(user) ?? first
             : _initialCredentials.ExpiresAt;
 
-    private Renewal? CurrentRenewal =>
-        _renewal is { } renewal && !(LaterRequestUser is { } user && HubCredentials.ExpiryOf(user) > renewal.LatestExpiry) ? renewal : null;
-
-    /// <summary>Called once a second. Ends the sign-in if the user has changed, and reauthorizes the session if the claims have.</summary>
-    public void Check()
+    private Replacement? CurrentReplacement
     {
-        if (_user?.User is not { } user || user == _lastCheckedUser)
-            return;
+        get
+        {
+            if (_replacement is not { } replacement || LaterRequestUser is not { } user)
+                return _replacement;
 
-        var before = _lastCheckedUser;
-        _lastCheckedUser = user;
-        if (IdentityOf(user) != IdentityOf(_initialCaller.User))
-            Session.EndSignIn(OtherUser);
-        else if (!HaveSameContent(user.Claims, before?.Claims ?? []))
-            Session.Tracker.Background.Observe(nameof(HubClient), _client.Presences.IdentityChangedAsync());
+            var isOverridden = replacement.RevalidatedUser is { } revalidated
+                ? user != revalidated
+                : HubCredentials.ExpiryOf(user) > replacement.LatestExpiry;
+            return isOverridden ? null : replacement;
+        }
+    }
+
+    /// <summary>Call it once the session has started.</summary>
+    public void FollowRequests()
+    {
+        var features = _client.Connection.Features;
+        features
+            .Get<IConnectionAuthenticationRefreshFeature>()
+            ?.OnAuthenticationRefreshed(static (_, self) => ((HubIdentity)self!).CheckRequestUser(isRefresh: true), this);
+
+        // Without EnableAuthenticationRefresh, a poll or a stateful reconnect replaces the user without notice.
+        features.Get<IConnectionHeartbeatFeature>()?.OnHeartbeat(static self => ((HubIdentity)self).CheckRequestUser(isRefresh: false), this);
+    }
+
+    /// <inheritdoc cref="ISessionClient.TryReplaceUser"/>
+    public bool TryReplaceUser(ClaimSet before, ClaimsPrincipal user)
+    {
+        // The claims that middleware or hub code has added would be lost, along with their rights or restrictions.
+        if (!IsSameUser(user) || !before.Equals(new ClaimSet(Caller.User)))
+            return false;
+
+        _replacement = new Replacement(user, Credentials.ExpiresAt, LatestExpiry: null) { RevalidatedUser = _user?.User };
+        Session.Tracker.Background.Observe(nameof(HubIdentity), ApplyChangeAsync());
+        return true;
     }
 
     /// <summary>Updates <c>Context.User</c> for hub methods and filters. SignalR would keep the user of the first token.</summary>
@@ -111,8 +147,8 @@ internal sealed class HubIdentity
             }
         }
 
-        Session.Close(OtherClaims);
-        throw OtherClaims.ToHubException();
+        Session.Close(Credentials.OtherClaims);
+        throw Credentials.OtherClaims.ToHubException();
     }
 
     /// <param name="token">Null to keep the current token.</param>
@@ -129,8 +165,8 @@ internal sealed class HubIdentity
                 throw HubTokenValidator.NotEnabled.ToException();
 
             Session.Limits.TakeCall();
-            Accept(await _tokens.ValidateAsync(token, _client.Aborted).ConfigureAwait(false));
-            await _client.Presences.IdentityChangedAsync().ConfigureAwait(false);
+            Accept(await _tokens.ValidateAsync(token, Caller.User, _client.Aborted).ConfigureAwait(false));
+            await ApplyChangeAsync().ConfigureAwait(false);
         }
 
         Session.CloseReason?.Throw();
@@ -145,6 +181,38 @@ internal sealed class HubIdentity
     private (bool IsAuthenticated, string? Id) IdentityOf(ClaimsPrincipal? user) =>
         (user?.Identity?.IsAuthenticated == true, _options.UserIdOf(user) ?? user?.Identity?.Name);
 
+    private bool IsSameUser(ClaimsPrincipal user) => IdentityOf(user) == IdentityOf(_initialCaller.User);
+
+    // SignalR compares each HTTP request of a connection with the first, by one of these claims or else by all. It ignores UseUserId.
+    private bool WouldFailNextRequest(ClaimsPrincipal user)
+    {
+        var transport = _client.Connection.Features.Get<IHttpTransportFeature>()?.TransportType;
+        var hasSubject = user.HasClaim(claim => claim.Type is "sub" or ClaimTypes.NameIdentifier or ClaimTypes.Upn);
+        return transport != HttpTransportType.WebSockets && !hasSubject;
+    }
+
+    private void CheckRequestUser(bool isRefresh)
+    {
+        if (_user?.User is not { } user)
+            return;
+
+        var before = Interlocked.Exchange(ref _lastCheckedUser, user);
+        if (user == before && !isRefresh)
+            return;
+
+        if (!IsSameUser(user))
+            Session.EndSignIn(OtherUser);
+        else if (isRefresh || !HaveSameContent(user.Claims, before?.Claims ?? []))
+            Session.Tracker.Background.Observe(nameof(HubIdentity), ApplyChangeAsync());
+    }
+
+    private Task ApplyChangeAsync()
+    {
+        Session.ResumeSignIn();
+        Changed?.Invoke();
+        return _client.Presences.IdentityChangedAsync();
+    }
+
     private void Accept(ValidatedToken token)
     {
         // Schemes accept an expired token for some minutes of clock skew.
@@ -153,12 +221,12 @@ internal sealed class HubIdentity
             throw BearerAuthenticator.Expired.ToException();
 
         var hasOtherId = token.UserId is not null && token.UserId != _initialCaller.UserId;
-        if (IdentityOf(token.User) != IdentityOf(_initialCaller.User) || hasOtherId)
+        if (!IsSameUser(token.User) || hasOtherId)
             Session.Close(OtherUser);
         Session.CloseReason?.Throw();
 
         // Without a user id, nothing shows that the token belongs to the same user.
-        if (token.UserId is null)
+        if (token.UserId is null || WouldFailNextRequest(token.User))
             throw HubTokenValidator.NotRenewable.ToException();
 
         // An identity from middleware or a cookie would be lost, along with the rights or restrictions in its claims.
@@ -166,10 +234,14 @@ internal sealed class HubIdentity
         if (_initialCaller.User?.Identities.Any(identity => !tokenTypes.Contains(identity.AuthenticationType)) == true)
             throw HubTokenValidator.NotRenewable.ToException();
 
-        var latestExpiry = expiresAt is null ? null : new[] { expiresAt, Credentials.ExpiresAt, _renewal?.LatestExpiry }.Max();
-        _renewal = new Renewal(token.User, expiresAt, latestExpiry);
+        var latestExpiry = expiresAt is null ? null : new[] { expiresAt, Credentials.ExpiresAt, _replacement?.LatestExpiry }.Max();
+        _replacement = new Replacement(token.User, expiresAt, latestExpiry);
     }
 
     /// <param name="LatestExpiry">The latest expiry of the connection's tokens so far. A token that expires later is newer.</param>
-    private sealed record Renewal(ClaimsPrincipal User, DateTimeOffset? ExpiresAt, DateTimeOffset? LatestExpiry);
+    private sealed record Replacement(ClaimsPrincipal User, DateTimeOffset? ExpiresAt, DateTimeOffset? LatestExpiry)
+    {
+        /// <summary>The request's user whose cookie was revalidated. Any later request has been validated later.</summary>
+        public ClaimsPrincipal? RevalidatedUser { get; init; }
+    }
 }

@@ -1,6 +1,7 @@
 using System.Security.Claims;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Connections.Features;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
@@ -11,9 +12,9 @@ using PresenceTracker.SignalR.Http;
 
 namespace PresenceTracker.SignalR.Hubs.Tokens;
 
-/// <summary>Checks a hub connection's new token with the authentication schemes and the authorization policy of its endpoint.</summary>
+/// <summary>Checks a hub connection's new token as SignalR checks a refresh: with the endpoint's schemes, policy and callback.</summary>
 /// <param name="connect">The request that opened the connection. Each token is checked in a copy of it, as its only credential.</param>
-internal sealed partial class HubTokenValidator(HttpContext connect)
+internal sealed partial class HubTokenValidator(HttpContext connect, HubConnectionContext connection)
 {
     private static readonly Refusal Rejected = new(PresenceErrorCode.Unauthenticated, "The token was rejected.");
     private static readonly Refusal Forbidden = new(PresenceErrorCode.Forbidden, "The token does not allow access to this hub.");
@@ -28,21 +29,18 @@ internal sealed partial class HubTokenValidator(HttpContext connect)
         : new(connect);
     private readonly ILogger _logger = connect.RequestServices.GetRequiredService<ILogger<HubTokenValidator>>();
 
-    /// <summary>Marks an endpoint that allows renewals: SignalR does not close its connections when their first token expires.</summary>
-    public static object RenewableEndpoint { get; } = new();
-
     public static Refusal NotRenewable { get; } = Refusal.Invalid("This connection cannot renew its token. Reconnect with the new token.");
 
     public static Refusal NotEnabled { get; } =
         Refusal.Invalid($"Reconnect with the new token, or set {nameof(PresenceHubOptions.RenewTokensInPlace)} on the server.");
 
     /// <exception cref="PresenceException">The token is rejected, or could not be checked.</exception>
-    public async Task<ValidatedToken> ValidateAsync(string token, CancellationToken aborted)
+    public async Task<ValidatedToken> ValidateAsync(string token, ClaimsPrincipal? currentUser, CancellationToken aborted)
     {
         BearerAuthenticator.CheckLength(token);
         try
         {
-            return await _authenticator.AuthenticateAsync(token, ValidateRequestAsync, aborted).ConfigureAwait(false);
+            return await _authenticator.AuthenticateAsync(token, request => ValidateRequestAsync(request, currentUser), aborted).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is not PresenceException && !aborted.IsCancellationRequested)
         {
@@ -54,14 +52,14 @@ internal sealed partial class HubTokenValidator(HttpContext connect)
     /// <summary>The id that SignalR would give to a connection opened by this request. An application can take it from any claim.</summary>
     public static async Task<string?> UserIdOfAsync(HttpContext request)
     {
-        var connection = new DefaultConnectionContext { User = request.User };
-        await using var connectionLifetime = connection.ConfigureAwait(false);
-        connection.Features.Set<IHttpContextFeature>(new HttpContextFeature { HttpContext = request });
-        var hubConnection = new HubConnectionContext(connection, new HubConnectionContextOptions(), NullLoggerFactory.Instance);
+        var transport = new DefaultConnectionContext { User = request.User };
+        await using var transportLifetime = transport.ConfigureAwait(false);
+        transport.Features.Set<IHttpContextFeature>(new HttpContextFeature { HttpContext = request });
+        var hubConnection = new HubConnectionContext(transport, new HubConnectionContextOptions(), NullLoggerFactory.Instance);
         return request.RequestServices.GetRequiredService<IUserIdProvider>().GetUserId(hubConnection);
     }
 
-    private async Task<ValidatedToken> ValidateRequestAsync(HttpContext request)
+    private async Task<ValidatedToken> ValidateRequestAsync(HttpContext request, ClaimsPrincipal? currentUser)
     {
         var services = request.RequestServices;
         // The request's only header is still the new token, so this rejects a token that is the API key.
@@ -77,7 +75,30 @@ internal sealed partial class HubTokenValidator(HttpContext connect)
         if (!isAuthorized)
             throw Forbidden.ToException();
 
-        return new ValidatedToken(request.User, await UserIdOfAsync(request).ConfigureAwait(false), BearerAuthenticator.ExpiryOf(result));
+        // The caller closes the connection for the token of another user.
+        var token = new ValidatedToken(request.User, await UserIdOfAsync(request).ConfigureAwait(false), BearerAuthenticator.ExpiryOf(result));
+        if (token.UserId is null || token.UserId != connection.UserIdentifier)
+            return token;
+
+        var refresh = new AuthenticationRefreshContext
+        {
+            HttpContext = request,
+            ConnectionId = connection.ConnectionId,
+            PreviousUser = currentUser ?? connection.User,
+            NewUser = token.User,
+            NewExpiration = token.ExpiresAt,
+        };
+        return await AcceptsRefreshAsync(refresh).ConfigureAwait(false) ? token : throw Forbidden.ToException();
+    }
+
+    private async Task<bool> AcceptsRefreshAsync(AuthenticationRefreshContext refresh)
+    {
+        var ofConnection = connection.Features.Get<IConnectionAuthenticationRefreshFeature>()?.OnAuthenticationRefresh;
+        if (ofConnection is not null && !await ofConnection(refresh).ConfigureAwait(false))
+            return false;
+
+        var ofEndpoint = _endpoint.Metadata.GetRequiredMetadata<RenewableEndpoint>().Options.OnAuthenticationRefresh;
+        return ofEndpoint is null || await ofEndpoint(refresh).ConfigureAwait(false);
     }
 
     [LoggerMessage(3210, LogLevel.Warning, "Failed to validate the new token of a hub connection")]

@@ -18,8 +18,8 @@ public sealed class UserTrackingOptions
 
     /// <summary>
     /// Chooses a topic for each connection instead of <see cref="Topic"/>, such as one for each tenant. If it returns null, the connection
-    /// is not listed and receives no events. An exception is handled like one from the authorizer. A listed connection keeps its
-    /// topic, even after a new token or a reauthorization.
+    /// is not listed and receives no events. An exception is handled like one from the authorizer. It is called again when the
+    /// connection's claims change. If the topic differs, the connection moves, and gets <see cref="OnUserList"/> for the new one.
     /// </summary>
     public Func<PresenceCaller, string?>? TopicSelector { get; set; }
 

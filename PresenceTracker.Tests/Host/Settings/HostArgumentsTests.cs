@@ -410,7 +410,7 @@ public sealed class HostArgumentsTests
     [Fact]
     public void Every_hub_property_has_an_option_unless_it_needs_application_code() =>
         Assert.Equal(
-            ["AllowConcurrentHubCode", "AllowOtherKeys", "EnricherCacheTime", "EnricherTimeout"],
+            ["AllowConcurrentHubCode", "AllowOtherKeys", "CookieRevalidationInterval", "EnricherCacheTime", "EnricherTimeout"],
             typeof(PresenceHubOptions)
                 .GetProperties()
                 .Select(property => property.Name)

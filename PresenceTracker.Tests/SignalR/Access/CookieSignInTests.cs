@@ -82,6 +82,16 @@ public sealed class CookieSignInTests : CookieTestBase
         Assert.Equal(HttpStatusCode.Redirect, (await SendAsync("GET /presence/")).StatusCode);
     }
 
+    /// <summary>SignalR's client repeats the query of the connection's first request in each refresh.</summary>
+    [Fact]
+    public async Task An_authentication_refresh_does_not_extend_the_sign_in()
+    {
+        await StartAsync(map: app => app.MapPresenceHub("/live", options => options.EnableAuthenticationRefresh = true));
+        await SignInAsync();
+
+        Assert.False(await ExtendsSignInAsync(() => SendAsync("POST /live/refresh?presence_start=true")));
+    }
+
     [Fact]
     public async Task A_forbidden_connection_gets_403_and_does_not_extend_the_sign_in()
     {

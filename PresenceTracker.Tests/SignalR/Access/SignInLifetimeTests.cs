@@ -3,7 +3,9 @@ using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authentication.Cookies;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Access;
 
@@ -87,31 +89,69 @@ public sealed class SignInLifetimeTests : BrowserTestBase
     }
 
     [Fact]
-    public async Task An_own_hub_keeps_its_connection_without_presence_and_a_kick_still_closes_it()
+    public async Task A_hub_without_presence_keeps_its_connection_at_a_sign_out_and_a_kick_still_closes_it()
     {
-        var app = await StartAsync();
+        var app = await StartAsync(map: web => web.MapHub<PlainHub>("/plain"));
         var cookie = await SignInAsync(app);
-        var tab = await ConnectAsync(app, "/own", cookie);
-        await tab.InvokeAsync("Enter", Laptop, "here").InTime();
+        var (plain, tracked) = (await ConnectAsync(app, "/plain", cookie), await ConnectAsync(app, "/own", cookie));
+        await plain.InvokeAsync("Echo").InTime();
 
         await SignOutAsync(app, cookie);
 
-        await EndsAsync(() => app.Tracker.IsOnline("ann"));
-        foreach (var connection in new[] { tab, await ConnectAsync(app, "/own", cookie) })
+        await EndsAsync(() => tracked.State == HubConnectionState.Connected);
+        foreach (var connection in new[] { plain, await ConnectAsync(app, "/plain", cookie) })
         {
-            await connection.InvokeAsync("Echo", "open").InTime();
-            var rejected = await Assert.ThrowsAsync<HubException>(() => connection.InvokeAsync("Enter", Laptop, "here").InTime());
+            await connection.InvokeAsync("Echo").InTime();
+            var rejected = await Assert.ThrowsAsync<HubException>(() => connection.InvokeAsync("Enter").InTime());
             Assert.Contains("signed out", rejected.Message, StringComparison.Ordinal);
         }
 
-        Assert.False(app.Tracker.IsOnline("ann"));
+        await EndsAsync(() => app.Tracker.IsOnline("ann"));
         await app.Tracker.DisconnectAsync("ann");
+        await EndsAsync(() => plain.State == HubConnectionState.Connected);
+    }
+
+    [Fact]
+    public async Task A_room_is_closed_for_a_reconnect_if_only_another_application_has_renewed_the_cookie()
+    {
+        var (app, sibling) = (await StartAsync(), await StartAsync());
+        var cookie = await SignInAsync(app);
+        var tab = await ConnectAsync(app, "/rooms", cookie);
+        await tab.InvokeAsync("Enter", Laptop).InTime();
+
+        Time.Advance(Lifetime * 0.75);
+        var renewed = CookieOf(await SendAsync(sibling, "GET /page", cookie));
+        Time.Advance(Lifetime * 0.25);
+
         await EndsAsync(() => tab.State == HubConnectionState.Connected);
+        await OpenAsync(app, Tab.Room, renewed, Phone);
+    }
+
+    [Theory]
+    [InlineData("", 0)]
+    [InlineData("?presence_client=0123456789abcdef.2", 10)]
+    public async Task A_client_that_returns_after_a_sign_out_causes_no_advice_to_make_its_topic_public(string query, int minutes)
+    {
+        using var log = new RecordingLoggerProvider("PresenceTracker.SignalR.Access");
+        var app = await StartAsync(add: services => services.AddSingleton<ILoggerProvider>(log));
+        await SignOutAsync(app, await SignInAsync(app));
+        Time.Advance(TimeSpan.FromMinutes(minutes));
+        var returned = await ConnectAsync(app, $"/hubs/presence{query}", cookie: "theme=dark");
+        await returned.InvokeAsync("GetPresenceUserId").InTime();
+
+        Time.Advance(TimeSpan.FromMinutes(2));
+        await Assert.ThrowsAsync<HubException>(() => returned.InvokeAsync("Watch", Laptop).InTime());
+        Assert.Empty(log.Entries);
+
+        var visitor = await ConnectAsync(app, "/hubs/presence", cookie: "theme=dark");
+        await Assert.ThrowsAsync<HubException>(() => visitor.InvokeAsync("Watch", Laptop).InTime());
+        Assert.Contains("AllowAnonymousReads", Assert.Single(log.Entries).Text, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("POST /hubs/presence/negotiate")]
     [InlineData("POST /mapped/negotiate")]
+    [InlineData("POST /own/negotiate")]
     [InlineData("GET /api/topics/desk:laptop/events")]
     public async Task The_cookie_of_an_ended_sign_in_is_neither_accepted_nor_renewed(string request)
     {
@@ -185,4 +225,11 @@ public sealed class SignInLifetimeTests : BrowserTestBase
     }
 
     private static Task EndsAsync(Func<bool> hasAccess) => Expect.UntilAsync(() => !hasAccess(), "the tab to lose access");
+
+    private sealed class PlainHub(IServiceProvider services) : Hub
+    {
+        public string Echo() => Context.ConnectionId;
+
+        public Task Enter() => services.GetRequiredService<HubPresence>().TrackAsync(Context, Laptop);
+    }
 }
