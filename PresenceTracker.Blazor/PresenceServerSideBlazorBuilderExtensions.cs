@@ -36,6 +36,7 @@ public static class PresenceServerSideBlazorBuilderExtensions
         HubAdmission.AddTo(builder.Services);
         ConnectionAuthentication.AddTo(builder.Services);
         ScriptCaching.AddTo(builder.Services);
+        TraceRedaction.AddTo(builder.Services);
         builder.Services.TryAddScoped<CircuitEvents>();
         builder.Services.TryAddScoped<CircuitClient>();
         builder.Services.Replace(ServiceDescriptor.Singleton(new PresenceViewSource.Registration(typeof(CircuitViewSource))));

@@ -54,10 +54,15 @@ public sealed class CookieOriginPageTests(Chromium chromium) : IClassFixture<Chr
         foreach (var site in new[] { byCors, bySockets })
         {
             var origin = site.Url.GetLeftPart(UriPartial.Authority);
-            await using var app = await SignInApp.StartAsync(SignInSetup.None, "http://127.0.0.1:0", services => services.AddCors(), web =>
-                _ = site == byCors
-                    ? web.UseCors(policy => policy.WithOrigins(origin).AllowAnyHeader().AllowAnyMethod().AllowCredentials())
-                    : web.UseWebSockets(new() { AllowedOrigins = { origin } })
+            await using var app = await SignInApp.StartAsync(
+                SignInSetup.None,
+                "http://127.0.0.1:0",
+                services => services.AddCors(),
+                web =>
+                    _ =
+                        site == byCors
+                            ? web.UseCors(policy => policy.WithOrigins(origin).AllowAnyHeader().AllowAnyMethod().AllowCredentials())
+                            : web.UseWebSockets(new() { AllowedOrigins = { origin } })
             );
             var page = await SignInAsync(app);
 

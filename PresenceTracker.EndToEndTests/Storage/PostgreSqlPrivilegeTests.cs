@@ -62,7 +62,9 @@ public sealed class PostgreSqlPrivilegeTests(PostgresServer server) : IClassFixt
         var url = await CreateDatabaseAsync();
         await PostgresServer.ExecuteAsync(url, $"SET ROLE node; {PostgreSqlTrackerStore.GetSchemaScript()}");
         await EnableRowSecurityAsync(url);
-        var step = Regex.Match(Repository.Read("CHANGELOG.md"), "`(REVOKE ALL [^`]*)`.*?`(ALTER TABLE presence_bans DISABLE [^`]*)`").Groups;
+        var step = Regex
+            .Match(Repository.Read("CHANGELOG.md"), "`(REVOKE ALL [^`]*)`.*?`(ALTER TABLE presence_bans DISABLE [^`]*)`")
+            .Groups;
 
         await PostgresServer.ExecuteAsync(url, step[1].Value.Replace("anon, authenticated", "browser", StringComparison.Ordinal));
         foreach (var table in Tables)

@@ -58,7 +58,8 @@ internal static class Discriminators
         return ancestors.Select(ancestor => TryResolve(ancestor, type.Options)).FirstOrDefault(ListsType);
 
         bool ListsType(JsonTypeInfo? ancestor) =>
-            ancestor?.PolymorphismOptions?.DerivedTypes.Any(each => each.DerivedType == type.Type && each.TypeDiscriminator is not null) == true;
+            ancestor?.PolymorphismOptions?.DerivedTypes.Any(each => each.DerivedType == type.Type && each.TypeDiscriminator is not null)
+            == true;
     }
 
     // The options would also resolve the ancestor's subtypes, of which one may be in progress.

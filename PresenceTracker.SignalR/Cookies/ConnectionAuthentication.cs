@@ -62,7 +62,8 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
 
         // The handler may have forwarded to another scheme.
         var cookie = new SignInCookie(context, handler.Options);
-        var signIn = result.Ticket is { } ticket && ticket.AuthenticationScheme == handler.Scheme.Name ? Read(cookie, ticket, handler) : null;
+        var signIn =
+            result.Ticket is { } ticket && ticket.AuthenticationScheme == handler.Scheme.Name ? Read(cookie, ticket, handler) : null;
         if (signIn is not null)
         {
             context.Features.Set(signIn);
@@ -140,7 +141,11 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
         var issuedAt = ticket.Properties.IssuedUtc;
         return signIn with
         {
-            KeepCookie = connect => new RevocableCookie(connect, handler.Scheme.Name, handler.Options) { Claims = claims, IssuedAt = issuedAt },
+            KeepCookie = connect => new RevocableCookie(connect, handler.Scheme.Name, handler.Options)
+            {
+                Claims = claims,
+                IssuedAt = issuedAt,
+            },
         };
     }
 

@@ -22,8 +22,7 @@ internal sealed class RequestActivity
         return activity._renewing.Add(handler);
     }
 
-    public static bool IsFromUser(HttpContext context) =>
-        context.Features.Get<RequestActivity>() is { HasSend: true } || IsStart(context);
+    public static bool IsFromUser(HttpContext context) => context.Features.Get<RequestActivity>() is { HasSend: true } || IsStart(context);
 
     private static bool IsStart(HttpContext context)
     {

@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace PresenceTracker.SignalR.Cookies;
 
-/// <summary>The response to the request of a <see cref="RevocableCookie"/>, which no browser receives. It also marks that request.</summary>
+/// <summary>Marks the request of a <see cref="RevocableCookie"/>, and is its response, which no browser receives.</summary>
 internal sealed class RevalidationResponse : HttpResponseFeature
 {
     private readonly Stack<(Func<object, Task> Callback, object State)> _onStarting = [];

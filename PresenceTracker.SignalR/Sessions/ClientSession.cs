@@ -67,7 +67,12 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
 
     public SendBudget Budget => Registry.Budget;
 
-    public Requester Requester => new(Client.Caller, Client.Credentials.HasApiKey, Driver.Core.UserIds) { Trust = Client.Trust, MayHaveSignedOut = _followsSignOut || Client.IsReconnect || Driver.Core.UserIds is not [] };
+    public Requester Requester =>
+        new(Client.Caller, Client.Credentials.HasApiKey, Driver.Core.UserIds)
+        {
+            Trust = Client.Trust,
+            MayHaveSignedOut = _followsSignOut || Client.IsReconnect || Driver.Core.UserIds is not [],
+        };
 
     /// <summary>False for a connection of the application that has no subscription, and whose hub is not known to use presence.</summary>
     public bool UsesPresence => !Client.MayOutliveSignIn || Driver.Read(HasSubscription);

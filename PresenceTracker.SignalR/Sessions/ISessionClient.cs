@@ -22,7 +22,7 @@ internal interface ISessionClient
     /// <summary>Whether the connection is the application's, and stays open when its sign-in ends unless it has a subscription.</summary>
     bool MayOutliveSignIn => false;
 
-    /// <summary>Whether it lasts until the browser's renewed cookie expires. Other clients reconnect, which also updates their claims.</summary>
+    /// <summary>Whether it lasts until the browser's renewed cookie expires. Others reconnect, which updates their claims.</summary>
     bool KeepsFirstCookie => false;
 
     /// <summary>Whether the client has had an earlier connection, perhaps with a user.</summary>

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
 using Microsoft.Extensions.Options;
@@ -34,7 +33,11 @@ internal sealed class HubConnections(
         var credentials = HubCredentials.Of(connection.GetHttpContext(), connection.User, api.Value);
         if (api.Value.ApiKey is not null && azure.HasCheckedApiKey(hubType))
             credentials = credentials with { HasApiKey = true };
-        var client = new HubClient(connection, credentials, sessions, feeds, policy) { HubType = hubType, MayOutliveSignIn = !admission.UsesPresence(hubType) };
+        var client = new HubClient(connection, credentials, sessions, feeds, policy)
+        {
+            HubType = hubType,
+            MayOutliveSignIn = !admission.UsesPresence(hubType),
+        };
         var presences = client.Presences;
         _connections[connection.ConnectionId] = (client, NameIfUnsupported(connection.Protocol));
 

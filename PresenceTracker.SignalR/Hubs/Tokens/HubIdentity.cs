@@ -71,8 +71,7 @@ internal sealed class HubIdentity
 
     private ClientSession Session => _client.Session;
 
-    private ClaimsPrincipal? LaterRequestUser =>
-        _user?.User is { } user && user != _initialCaller.User && IsSameUser(user) ? user : null;
+    private ClaimsPrincipal? LaterRequestUser => _user?.User is { } user && user != _initialCaller.User && IsSameUser(user) ? user : null;
 
     // A later request can change an expiry, but cannot add one.
     private DateTimeOffset? RequestExpiry =>
@@ -103,7 +102,9 @@ internal sealed class HubIdentity
             ?.OnAuthenticationRefreshed(static (_, self) => ((HubIdentity)self!).CheckRequestUser(isRefresh: true), this);
 
         // Without EnableAuthenticationRefresh, a poll or a stateful reconnect replaces the user without notice.
-        features.Get<IConnectionHeartbeatFeature>()?.OnHeartbeat(static self => ((HubIdentity)self).CheckRequestUser(isRefresh: false), this);
+        features
+            .Get<IConnectionHeartbeatFeature>()
+            ?.OnHeartbeat(static self => ((HubIdentity)self).CheckRequestUser(isRefresh: false), this);
     }
 
     /// <inheritdoc cref="ISessionClient.TryReplaceUser"/>

@@ -40,7 +40,9 @@ internal sealed partial class HubTokenValidator(HttpContext connect, HubConnecti
         BearerAuthenticator.CheckLength(token);
         try
         {
-            return await _authenticator.AuthenticateAsync(token, request => ValidateRequestAsync(request, currentUser), aborted).ConfigureAwait(false);
+            return await _authenticator
+                .AuthenticateAsync(token, request => ValidateRequestAsync(request, currentUser), aborted)
+                .ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is not PresenceException && !aborted.IsCancellationRequested)
         {
@@ -76,7 +78,11 @@ internal sealed partial class HubTokenValidator(HttpContext connect, HubConnecti
             throw Forbidden.ToException();
 
         // The caller closes the connection for the token of another user.
-        var token = new ValidatedToken(request.User, await UserIdOfAsync(request).ConfigureAwait(false), BearerAuthenticator.ExpiryOf(result));
+        var token = new ValidatedToken(
+            request.User,
+            await UserIdOfAsync(request).ConfigureAwait(false),
+            BearerAuthenticator.ExpiryOf(result)
+        );
         if (token.UserId is null || token.UserId != connection.UserIdentifier)
             return token;
 

@@ -2,8 +2,6 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using PresenceTracker.Diagnostics;
-using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.SignalR.Hubs.UserTracking;

@@ -796,6 +796,10 @@ var NEXT_PAGES_MAX = 10;
 var NO_USER = 'Cannot join without a user. Sign in, or set the user attribute, as in user="ann". On <presence-status>, set viewer.';
 var MISSING_KEY = /'key' is null/;
 var explain = (error) => error && MISSING_KEY.test(error.message) ? new RefusedError(NO_USER, { code: error.code }) : error;
+function deniedListing(topic) {
+  const advice = "Check that the user is signed in, and that AllowTopics or the authorizer allows the topic.";
+  return new RefusedError(`The server does not allow listing the topic ${JSON.stringify(topic)}. ${advice}`, { code: "Forbidden" });
+}
 var Reader = class Reader {
   requestIds;
   isLoading = false;
@@ -840,8 +844,9 @@ var Reader = class Reader {
   preview(topic, preview) {
     const [request, view] = this.#view({ kind: "counts", preview, names: [topic] });
     const [isLoaded, summary] = [view?.hasLoaded(topic), view?.select([topic]).get(topic)];
-    const denied = () => new RefusedError(`The server does not allow listing the topic ${JSON.stringify(topic)}.`, { code: "Forbidden" });
-    this.#record(request, isLoaded && view?.status !== "pending", !isLoaded ? view?.error : summary ? void 0 : denied());
+    const denial = isLoaded && !summary ? deniedListing(topic) : void 0;
+    this.#connection.client.internalLog.failure(`Showing ${JSON.stringify(topic)}`, denial, { isObserved: this.#isOptional });
+    this.#record(request, isLoaded && view?.status !== "pending", isLoaded ? denial : view?.error);
     return { users: summary?.users ?? [], count: summary?.keys ?? 0 };
   }
   /** Appends the users who follow, once they have arrived. Returns undefined if the server does not allow them. */

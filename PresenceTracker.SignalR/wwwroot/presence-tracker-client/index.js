@@ -427,8 +427,7 @@ function ignoreMessagesBeforeHandshake(socket) {
 }
 
 // src/connections/signalr-internals.ts
-var interceptions = /* @__PURE__ */ new WeakMap();
-var tokenCallbacks = /* @__PURE__ */ new WeakSet();
+var originalOptions = /* @__PURE__ */ new WeakMap();
 var innerConnectionOf = (hub) => hub.connection ?? {};
 function findField(fields, matches) {
   const found = Object.entries(fields).filter(([, value]) => matches(value));
@@ -446,32 +445,17 @@ function interceptWaits(hub, log, getSignal, wrapTokenCallback) {
     log.failure("Reading the connection's options", hub.baseUrl ? new Error(problem) : void 0, { isObserved: false });
     return;
   }
-  const interception = interceptions.get(hub) ?? { original: connection[field] };
-  const options = connection[field] = { ...interception.original };
-  interceptions.set(hub, interception);
+  const original = originalOptions.get(hub) ?? connection[field];
+  const options = connection[field] = { ...original };
+  originalOptions.set(hub, original);
   if (typeof options.accessTokenFactory === "function" && wrapTokenCallback) {
-    const getToken = wrapTokenCallback(options.accessTokenFactory);
-    const wrapper = async () => interception.token = await getToken();
-    tokenCallbacks.add(options.accessTokenFactory).add(wrapper);
-    options.accessTokenFactory = wrapper;
+    options.accessTokenFactory = wrapTokenCallback(options.accessTokenFactory);
   }
   options.WebSocket &&= guardSocket(options.WebSocket, {
     getSignal,
     isHandshakeNext: () => !isOpen(hub),
     attempted: (failed) => void failedSockets.set(hub, failed)
   });
-}
-function trySetHttpToken(hub, token) {
-  const [connection, interception] = [innerConnectionOf(hub), interceptions.get(hub)];
-  const httpClient = Object.values(connection).find((value) => typeof value?.getCookieString === "function") ?? {};
-  const field = findField(httpClient, (value) => typeof value === "string" && value === interception.token);
-  if (field !== void 0) {
-    httpClient[field] = interception.token = token;
-    return true;
-  }
-  const isRedirected = !Object.values(connection).some((value) => tokenCallbacks.has(value));
-  const usesWebSocket = Object.values(connection.transport ?? {}).some((value) => value?.send && "readyState" in value);
-  return isRedirected || usesWebSocket;
 }
 var hasPendingCalls = (hub) => Object.values(hub).some((field) => field?.constructor === Object && Object.keys(field).some((id) => /^\d+$/.test(id)));
 
@@ -1496,7 +1480,7 @@ var TokenRenewal = class {
     if (session.ended.aborted) {
       return;
     }
-    if (isAccepted && (!session.isShared || trySetHttpToken(session.hub, token))) {
+    if (isAccepted) {
       this.#current = token;
       this.#isOutdated = true;
       this.discardPrefetched();
@@ -1504,7 +1488,7 @@ var TokenRenewal = class {
       return;
     }
     this.#prefetched = isChanged && token !== "" ? token : void 0;
-    if (isAccepted || reconnect === "always" || reconnect === "ifTokenChanged" && isChanged) {
+    if (reconnect === "always" || reconnect === "ifTokenChanged" && isChanged) {
       this.#connection.reconnectForToken();
     } else if (this.#expiresAt === void 0) {
       await this.#send(session, null);

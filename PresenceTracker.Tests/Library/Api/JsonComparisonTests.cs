@@ -55,13 +55,14 @@ public sealed class JsonComparisonTests
     [Theory]
     [MemberData(nameof(Cases))]
     public void A_meta_is_written_and_read_as_by_System_Text_Json(string contract, string options) =>
-        Contracts[contract](
-            new(options == "strict" ? JsonSerializerDefaults.Strict : JsonSerializerDefaults.Web)
-            {
-                PropertyNamingPolicy = options == "snake case" ? JsonNamingPolicy.SnakeCaseLower : JsonNamingPolicy.CamelCase,
-                InferClosedTypePolymorphism = contract.EndsWith("with an option", StringComparison.Ordinal),
-            }
-        );
+        Contracts[contract]
+            (
+                new(options == "strict" ? JsonSerializerDefaults.Strict : JsonSerializerDefaults.Web)
+                {
+                    PropertyNamingPolicy = options == "snake case" ? JsonNamingPolicy.SnakeCaseLower : JsonNamingPolicy.CamelCase,
+                    InferClosedTypePolymorphism = contract.EndsWith("with an option", StringComparison.Ordinal),
+                }
+            );
 
     private static Action<JsonSerializerOptions> Compare<T>(T value) => Compare<T, T>(value);
 

@@ -256,7 +256,9 @@ public sealed class CookieRevalidationTests : BrowserTestBase
     private sealed class StaffRules : StandardPresenceAuthorizer
     {
         public override ValueTask<PresenceAccess> MayAccessTopicAsync(PresenceCaller caller, string topic, CancellationToken token) =>
-            new(topic != "staff" || caller.User!.HasClaim("role", "staff") ? PresenceAccess.Allowed : PresenceAccess.Refused("Staff only."));
+            new(
+                topic != "staff" || caller.User!.HasClaim("role", "staff") ? PresenceAccess.Allowed : PresenceAccess.Refused("Staff only.")
+            );
     }
 
     private sealed class CountingTransformation : IClaimsTransformation

@@ -73,7 +73,9 @@ public sealed class IdentitySignOutTests : CookieTestBase
         await StartAsync(SignInSetup.TicketStore, RevalidateOften);
         await SignInAsync();
         var tab = await OpenTabAsync();
-        var options = App.Services.GetRequiredService<IOptionsMonitor<CookieAuthenticationOptions>>().Get(IdentityConstants.ApplicationScheme);
+        var options = App
+            .Services.GetRequiredService<IOptionsMonitor<CookieAuthenticationOptions>>()
+            .Get(IdentityConstants.ApplicationScheme);
         var key = options.TicketDataFormat.Unprotect(Cookies.GetAllCookies().Single().Value)!.Principal.Claims.Single().Value;
 
         await options.SessionStore!.RemoveAsync(key);
