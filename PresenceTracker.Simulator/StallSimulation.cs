@@ -30,7 +30,7 @@ internal sealed class StallSimulation
         var options = SwarmOptions.Default(seed, nodes: _prng.Between(2, 7), shards: 1).WithDrawnFlushWindow();
         if (_prng.Chance(0.3))
             options = options with { Topology = options.Topology with { FullMeshLimit = 3 } };
-        options = options with { Reporting = _prng.Chance(0.5) ? SimulatedReporter.OptionsOf(options) : null };
+        options = options with { HasTables = true, Reporting = _prng.Chance(0.5) ? SimulatedReporter.OptionsOf(options) : null };
         _cluster = new SimulatedCluster(options, [_checker], isTraced, trace);
         _cluster.Workload.Stop();
     }

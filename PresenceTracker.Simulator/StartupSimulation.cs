@@ -26,6 +26,7 @@ internal sealed class StartupSimulation
         options = options with
         {
             SeedNodes = 0,
+            HasTables = true,
             Membership = options.Membership with { AwaitsMoreSeeds = true },
             Gossip = options.Gossip with { RequiredPeers = PeerRequirement.AllSeeds },
         };
