@@ -60,6 +60,12 @@ internal sealed class LeaseHandoverSimulation
         JobCrashes,
         JobLeaves,
         SlowWebhook,
+
+        /// <summary>The holder crashes instead of stopping, so the others adopt its leases.</summary>
+        HolderCrashes,
+
+        /// <summary>Like that, but one survivor has received none of the leases.</summary>
+        HolderCrashesUnseen,
     }
 
     /// <param name="trace">Receives the trace. If null, the trace is only hashed.</param>
@@ -77,9 +83,14 @@ internal sealed class LeaseHandoverSimulation
 
             if (_kind == HandoverKind.SlowWebhook)
                 PlayWithSlowWebhook(nodes[0], nodes[1]);
+            else if (_kind is HandoverKind.HolderCrashes or HandoverKind.HolderCrashesUnseen)
+                PlayWithCrash(nodes[0], nodes[1]);
             else
                 PlayWithBackends(nodes[0], [.. nodes.Skip(1).OrderByDescending(node => node.Directory.Self.Incarnation)]);
-            RunUntil(() => _checker.Leases.Values.All(lease => _cluster.Events.Now > lease.ExpiresAt + Seconds(4)), "all leases are over");
+            RunUntil(
+                () => _checker.Leases.Values.All(lease => _cluster.Events.Now > lease.ExpiresAt + lease.Lateness + Seconds(4)),
+                "all leases are over"
+            );
             _checker.RequireLastSeen(_cluster);
         });
         _cluster.Coverage.Add($"lease handover: {_kind}");
@@ -107,6 +118,28 @@ internal sealed class LeaseHandoverSimulation
         bool IsReported() => _cluster.Running.All(node => node.Reporter!.IsSettled);
     }
 
+    private void PlayWithCrash(SimulatedNode holder, SimulatedNode survivor)
+    {
+        if (_kind == HandoverKind.HolderCrashesUnseen)
+        {
+            _checker.IgnoreReadsOf(survivor);
+            _cluster.Network.ExtraDelay = (_, slot, envelope) =>
+                slot == survivor.Slot && envelope.To == Part.Heartbeat ? null : TimeSpan.Zero;
+        }
+
+        _backends.Populate(holder, expiringShare: 0);
+        _cluster.Events.Advance(Seconds(_prng.Between(1.0, 2)));
+        Crash(holder);
+        RunUntil(() => Convergence.UndetectedFailure(_cluster) is null, "the crash is detected");
+        _cluster.Network.ExtraDelay = (_, _, _) => TimeSpan.Zero;
+    }
+
+    private void Crash(SimulatedNode node)
+    {
+        node.End("crash");
+        _checker.AllowForAdoption(node);
+    }
+
     /// <param name="peers">Newest first.</param>
     private void PlayWithBackends(SimulatedNode stopping, List<SimulatedNode> peers)
     {
@@ -128,7 +161,7 @@ internal sealed class LeaseHandoverSimulation
                 break;
             case HandoverKind.ReceiverCrashes:
                 _checker.MayLoseLeasesOf(receiver);
-                Soon(() => receiver.End("crash"));
+                Soon(() => Crash(receiver));
                 break;
             case HandoverKind.SilentReceiver:
                 var (from, to) = _prng.Chance(0.5) ? (stopping, receiver) : (receiver, stopping);

@@ -44,6 +44,9 @@ internal sealed class LeaseOrderSimulation
         SlowLink,
         Pause,
         Handover,
+
+        /// <summary>A node crashes between two series of calls. The second begins before, while or after its leases are adopted.</summary>
+        Crash,
     }
 
     // With equal wall clocks, the order is exact.
@@ -78,12 +81,26 @@ internal sealed class LeaseOrderSimulation
             _cluster.Events.After(Seconds(_prng.Between(0, 0.6)), JumpClocks);
             _cluster.Events.After(Seconds(_prng.Between(0, 0.4)), () => Inject(nodes[0], nodes[1]));
             RunUntil(() => _backends.Count == Leases && _backends.TrueForAll(backend => backend.Pending == 0), "all calls have returned");
+            if (_fault == OrderFault.Crash)
+                CrashAndContinue(nodes[0]);
             _cluster.Events.Advance(OrderedBackend.ShortDuration + Seconds(8));
             _backends.ForEach(backend => Check(_cluster, backend, ClockError));
         });
         _cluster.Coverage.Add($"lease order: {_fault}");
         var elapsed = _cluster.Events.Elapsed * _cluster.Options.Nodes;
         return RunReport.Of(_cluster, failure?.In($"lease order ({_fault}) at {_cluster.Events.Now}"), elapsed);
+    }
+
+    private void CrashAndContinue(SimulatedNode node)
+    {
+        // A write that has not left its node is lost with it.
+        _cluster.Events.Advance(Seconds(1));
+        node.End("crash");
+        foreach (var backend in _backends.Where(_ => _prng.Chance(0.7)))
+            _cluster.Events.After(Seconds(_prng.Between(0.0, 10)), () => backend.Continue(count: _prng.Between(1, 3)));
+        _cluster.Events.Advance(Seconds(10));
+        RunUntil(() => Convergence.UndetectedFailure(_cluster) is null, "the crash is detected");
+        RunUntil(() => _backends.TrueForAll(backend => backend.Pending == 0), "the later calls have returned");
     }
 
     private void Start(OrderedBackend backend)

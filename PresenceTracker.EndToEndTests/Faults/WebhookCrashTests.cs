@@ -13,7 +13,9 @@ public sealed class WebhookCrashTests
     public async Task Every_event_reaches_the_receiver_when_a_Host_crashes()
     {
         await using var backend = await WebhookBackend.StartAsync();
-        await using var cluster = await HostCluster.StartAsync(3, [.. backend.Arguments, "--api-key", "secret"]);
+
+        // The leases stand in for connections, which end with their Host.
+        await using var cluster = await HostCluster.StartAsync(3, [.. backend.Arguments, "--api-key", "secret", "--lease-handover=false"]);
         foreach (var host in cluster.Hosts)
             host.Http.DefaultRequestHeaders.Authorization = new("Bearer", "secret");
         var (a, b, c) = (cluster.Hosts[0], cluster.Hosts[1], cluster.Hosts[2]);

@@ -25,8 +25,11 @@ public sealed class LargeClusterTests(ITestOutputHelper output)
     public async Task Changes_and_node_failures_reach_every_Host_over_the_overlay()
     {
         using var folder = new TestFolder();
+
+        // The leases stand in for connections, which end with their Host.
         await using var cluster = await HostCluster.StartAsync(
             1,
+            "--lease-handover=false",
             "--config",
             folder.Write("node.conf", $"presence {{ overlay.full-mesh-limit = {Size.FullMeshLimit} }}")
         );

@@ -63,7 +63,9 @@ public sealed class Ipv6ClusterTests(ITestOutputHelper output)
 
         Task<HostProcess> StartAsync(int index)
         {
-            var options = new HostProcessOptions(5000, 4053, [$"{seed}:4053"], "--insecure", "--node-public-host", advertised[index])
+            // Without adoption, the lists show whether the Hosts reach each other.
+            string[] arguments = ["--insecure", "--lease-handover=false", "--node-public-host", advertised[index]];
+            var options = new HostProcessOptions(5000, 4053, [$"{seed}:4053"], arguments)
             {
                 Namespace = network.All[index].Name,
                 Address = addresses[index],

@@ -62,7 +62,17 @@ public sealed class HiddenUserUpgradeTests : WebServerTest
 
         HostProcess Launch(int port, string program)
         {
-            string[] arguments = ["--api-key", ApiKey, "--jwt-secret", TestJwts.Secret, "--hub-count-interval", "20ms"];
+            // The end of a Host's lease shows that the other Host has noticed its loss.
+            string[] arguments =
+            [
+                "--api-key",
+                ApiKey,
+                "--jwt-secret",
+                TestJwts.Secret,
+                "--hub-count-interval",
+                "20ms",
+                "--lease-handover=false",
+            ];
             var options = new HostProcessOptions(FreePorts.Take(), port, [.. ports.Select(seed => $"127.0.0.1:{seed}")], arguments);
             var host = DisposeAfterTest(HostProcess.Launch(options with { Program = program }));
             host.Http.DefaultRequestHeaders.Authorization = new("Bearer", ApiKey);

@@ -9,6 +9,12 @@ internal sealed class EndedLeases(int max, TimeSpan keptFor)
     /// <summary>Whether no end is remembered. An expired end counts until the next call removes it.</summary>
     public bool IsEmpty => _latest.Count == 0;
 
+    /// <summary>After it was lowered, each new end evicts two.</summary>
+    public int Max { get; set; } = max;
+
+    public IEnumerable<LeaseEnd> AddedSince(MonotonicTime since) =>
+        _inOrder.Where(entry => entry.AddedAt >= since).Select(entry => entry.End).Where(IsLatest);
+
     /// <summary>Remembers the end, unless the lease has a later one.</summary>
     /// <returns>Whether another end had to be dropped early to make room.</returns>
     public bool Add(LeaseEnd end, MonotonicTime now)
@@ -16,7 +22,9 @@ internal sealed class EndedLeases(int max, TimeSpan keptFor)
         if (EndOf(end.Id, now) >= end.At)
             return false;
 
-        var isForgotten = _inOrder.Count >= max && ForgetOldest();
+        var isForgotten = _inOrder.Count >= Max && ForgetOldest();
+        if (_inOrder.Count >= Max)
+            isForgotten |= ForgetOldest();
         _inOrder.Enqueue((end, now));
         _latest[end.Id] = end.At;
         return isForgotten;

@@ -35,6 +35,7 @@ internal abstract record LeaseCall(PresenceId Id)
             Renewal renewal => new WriteOperation.Renew(Id, nextRef(), renewal.Meta, renewal.Duration)
             {
                 IsInvisible = renewal.IsInvisible,
+                KeepsDuration = renewal.KeepsDuration,
                 Since = renewal.Since,
                 Until = renewal.Until,
                 NotAfter = NotAfter,
@@ -50,11 +51,13 @@ internal abstract record LeaseCall(PresenceId Id)
             WriteOperation.Track track => new Renewal(track.Id, track.Lease, track.OrUpdate ? track.Meta : null)
             {
                 IsInvisible = track.IsInvisible,
+                KeepsDuration = track.KeepsDuration,
                 Since = track.IsInvisible is null ? 0 : track.Since,
             },
             WriteOperation.Renew renew => new Renewal(renew.Id, renew.Lease, renew.Meta)
             {
                 IsInvisible = renew.IsInvisible,
+                KeepsDuration = renew.KeepsDuration,
                 Since = renew.Since,
             },
             WriteOperation.Update update => new Update(update.Id, update.Meta),
@@ -71,6 +74,9 @@ internal abstract record LeaseCall(PresenceId Id)
 
         /// <summary>Null keeps the current visibility.</summary>
         public bool? IsInvisible { get; init; }
+
+        /// <inheritdoc cref="WriteOperation.Track.KeepsDuration"/>
+        public bool KeepsDuration { get; init; }
 
         /// <summary>The new <see cref="Presence.SinceUnixSeconds"/>, if the visibility changes.</summary>
         public long Since { get; init; }

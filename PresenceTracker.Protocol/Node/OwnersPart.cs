@@ -83,14 +83,16 @@ internal sealed class OwnersPart(int shardCount)
             case WriteOperation.Track or WriteOperation.Renew when result is { Presence: { } presence, Lease: { } lease }:
                 Renew(presence, lease, startsAt: now);
                 break;
-            case WriteOperation.TakeOver when result is { Presence: { } presence, Lease: { } lease }:
+            case WriteOperation.TakeOver
+            or WriteOperation.Adopt
+            or WriteOperation.Reclaim when result is { Presence: { } presence, Lease: { } lease }:
                 Renew(presence, lease, startsAt: lease.RenewedAt);
                 break;
             case WriteOperation.Track when result.Presence is { } presence:
                 // A track call proves that the connection is open, so clear any earlier disconnected state.
                 _owned.Put(presence);
                 break;
-            case WriteOperation.Update or WriteOperation.Refresh or WriteOperation.SetInvisible or WriteOperation.Reclaim:
+            case WriteOperation.Update or WriteOperation.Refresh or WriteOperation.SetInvisible or WriteOperation.Republish:
                 // A write that changes nothing still has a later stamp.
                 if (result is { Presence: { } current } and ({ Result.Status: TrackStatus.Updated } or { Lease: not null }))
                     _owned.Update(current, result.Lease);
@@ -109,11 +111,12 @@ internal sealed class OwnersPart(int shardCount)
     private void Renew(Presence presence, HeldLease lease, MonotonicTime startsAt)
     {
         var owned = _owned.Put(presence, actor: null);
-        if (owned.Lease?.Stamps.Renewal != lease.Stamps.Renewal)
+        var isRenewed = owned.Lease?.Stamps.Renewal != lease.Stamps.Renewal;
+        if (isRenewed || owned.Lease!.Duration != lease.Duration)
         {
             // This class may have asked to end the lease before it learned of the renewal. The shard knows of it, and ignores that request.
             owned.IsEnding = false;
-            _leases.Set(owned, startsAt + lease.Duration);
+            _leases.Set(owned, isRenewed ? startsAt + lease.Duration : lease.ExpiresAt);
         }
 
         owned.Lease = lease;

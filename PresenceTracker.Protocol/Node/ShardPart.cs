@@ -37,8 +37,16 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
     /// <summary>Returns a ref (unique version id) that no presence has yet. Only a shard whose leases meet other nodes needs it.</summary>
     internal Func<string> NextRef { get; init; } = () => throw new InvariantViolationException("The shard has no source of refs.");
 
-    /// <summary>False if the node has opted out of handovers.</summary>
-    internal bool TakesLeasesOver { get; set; } = true;
+    /// <summary>False if the node has opted out: its leases end with it, and it takes over no others.</summary>
+    internal bool TakesLeasesOver
+    {
+        get;
+        set
+        {
+            field = value;
+            Core?.Leases.OutlivesNode = value;
+        }
+    } = true;
 
     internal RememberedRemovals Removals { get; init; } = new(startedAt: default);
 
@@ -67,6 +75,7 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
 
         _effects.Clear();
         Core = new ReplicationCore(options, identity.BeginEpoch(), published(), Clock, Removals);
+        Core.Leases.OutlivesNode = TakesLeasesOver;
         _handover?.BeginEpoch(Core);
         _catchUp?.BeginEpoch();
         Handle(new ReplicationInput.Started(), context);
@@ -260,6 +269,9 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
         WriteBatch(context);
     }
 
+    private void WriteLater(IEnumerable<WriteOperation> operations, IPartContext context) =>
+        context.Tell(Part.Shard0 + identity.Shard, new ShardRequest([.. operations]));
+
     private void WriteBatch(IPartContext context)
     {
         if (_requests.TakeBatch() is { } writes)
@@ -311,10 +323,13 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
                 _requests.RecordEnded(id);
                 break;
             case ReplicationEffect.ReclaimLeases(var ids):
-                context.Tell(
-                    Part.Shard0 + identity.Shard,
-                    new ShardRequest([.. ids.Select(id => new WriteOperation.Reclaim(id, NextRef()))])
-                );
+                WriteLater(ids.Select(id => new WriteOperation.Reclaim(id, NextRef())), context);
+                break;
+            case ReplicationEffect.AdoptLeases(var orphans):
+                WriteLater(orphans.Select(orphan => new WriteOperation.Adopt(orphan, NextRef())), context);
+                break;
+            case ReplicationEffect.RepublishLeases(var ids):
+                WriteLater(ids.Select(id => new WriteOperation.Republish(id)), context);
                 break;
             case ReplicationEffect.LogLeaseEnds(var ends):
                 context.Tell(Part.Leases, new RemovalInput.EndsMissed(ends));

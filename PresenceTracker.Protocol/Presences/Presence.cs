@@ -14,13 +14,18 @@ public sealed class Presence
     // Field tags, lengths, Dot, LeaveGrace and Term on the wire, rounded up: see presence.proto.
     private const int EncodedOverheadBytes = 48;
 
+    private const int LeaseBytes = LeaseStamps.Bytes + LeaseTiming.Bytes;
+
+    // What a lease's timing and the stamp of its duration can take on the wire, beyond their size here.
+    private const int EncodedLeaseOverheadBytes = 12;
+
     // Bits of the marker in _text, which say whether a LoginStamp, a Place and an Attempt follow it.
     private const int StampFlag = 1;
     private const int AttemptFlag = 2;
     private const int PlaceFlag = 4;
 
-    // Layout: ref, owner, [int term or marker], [Stamps], [LoginStamp], [Place], [Attempt], meta. Text is UTF-8. A positive int is the Term
-    // of a lease, which has Stamps. A lease has no login or place, so a negative int can be the marker: the negated flags above. There may
+    // Layout: ref, owner, [int term or marker], [Stamps, Timing], [LoginStamp], [Place], [Attempt], meta. Text is UTF-8. A positive int is
+    // a lease's Term. A lease has no login or place, so a negative int can be the marker: the negated flags above. There may
     // be millions of presences, so each has one array of its own: three objects would take twice the memory, and a field for the rare term
     // would cost every presence 8 bytes.
     private readonly byte[] _text;
@@ -80,7 +85,7 @@ public sealed class Presence
         _leaveGraceMilliseconds = checked((int)leaveGrace.TotalMilliseconds);
         _refBytesAndTermFlag = checked((short)(term == 0 ? refBytes : ~refBytes));
         _ownerBytesAndInvisibleFlag = checked((short)ownerBytes);
-        _text = new byte[TermStart + TermBytes + (term > 0 ? LeaseStamps.Bytes : 0) + meta.Utf8.Length];
+        _text = new byte[TermStart + TermBytes + (term > 0 ? LeaseBytes : 0) + meta.Utf8.Length];
         if (term != 0)
             BinaryPrimitives.WriteInt32LittleEndian(_text.AsSpan(TermStart), term);
         meta.Utf8.Span.CopyTo(_text.AsSpan(MetaStart));
@@ -206,6 +211,17 @@ public sealed class Presence
         }
     }
 
+    /// <summary>The default for a presence that is not a lease.</summary>
+    internal LeaseTiming Timing
+    {
+        get => Term > 0 ? LeaseTiming.Read(_text.AsSpan(TermStart + sizeof(int) + LeaseStamps.Bytes)) : default;
+        init
+        {
+            if (Term > 0)
+                value.Write(_text.AsSpan(TermStart + sizeof(int) + LeaseStamps.Bytes));
+        }
+    }
+
     /// <summary>
     /// When a presence that is not a lease began, to order it against removals. Only its own node knows it. It is the time on the lease
     /// clock since that node's start, which takes half the memory of a stamp.
@@ -232,6 +248,7 @@ public sealed class Presence
         + Utf8Length(Topic)
         + Utf8Length(Key)
         + _text.Length
+        + (Term > 0 ? EncodedLeaseOverheadBytes : 0)
         - (Has(AttemptFlag | PlaceFlag) || Term > 0 ? 0 : TermBytes);
 
     private int RefBytes => _refBytesAndTermFlag < 0 ? ~_refBytesAndTermFlag : _refBytesAndTermFlag;
@@ -247,7 +264,7 @@ public sealed class Presence
     private int LoginBytes =>
         (Has(StampFlag) ? sizeof(long) : 0) + (Has(PlaceFlag) ? RoomPlace.Bytes : 0) + (Has(AttemptFlag) ? ClientAttempt.Bytes : 0);
 
-    private int MetaStart => _refBytesAndTermFlag >= 0 ? TermStart : TermStart + sizeof(int) + (Term > 0 ? LeaseStamps.Bytes : LoginBytes);
+    private int MetaStart => _refBytesAndTermFlag >= 0 ? TermStart : TermStart + sizeof(int) + (Term > 0 ? LeaseBytes : LoginBytes);
 
     /// <summary>Returns whether <paramref name="owner"/> equals <see cref="Owner"/>.</summary>
     public bool IsOwnedBy(string owner) =>

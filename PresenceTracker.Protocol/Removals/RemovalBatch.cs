@@ -59,7 +59,7 @@ internal sealed class RemovalBatch(List<DueRemoval> removals, Action<ILookup<int
 
         List<(int Index, Presence Presence, RemovalFate Fate)> found = [];
         List<(int Index, Presence Own, WriteOperation End)> ends = [];
-        List<WriteOperation> unlistings = [];
+        List<WriteOperation> uncounted = [];
         foreach (var (index, (record, cutoff, isPrompt)) in removals.Index().Where(due => due.Item.Record.EndsPresences))
         {
             // Owners have no index. A late removal concerns only this node's presences, so it need not scan the others.
@@ -73,24 +73,28 @@ internal sealed class RemovalBatch(List<DueRemoval> removals, Action<ILookup<int
                     continue;
                 }
 
-                // The node that takes a lease over must spare it too, and does not know how far this node's clock was behind.
+                // The node that takes over or adopts a lease must spare it too, and does not know how far this node's clock was behind.
                 if (cutoff < record.Began)
                     core.Leases.DateAfter(own.Id, record.Began);
+                if (own.Term > 0 && own.Stamps.Renewal < cutoff)
+                    uncounted.Add(new WriteOperation.Republish(own.Id));
                 found.Add((index, own, RemovalFate.Later));
             }
 
             // Without a local presence, the operation ends the leave grace of a lost node's, and denies one to a node that is lost next.
-            foreach (var other in matching.Where(presence => isPrompt && presence.Replica != set.Self))
+            foreach (
+                var other in matching.Where(presence => presence.Replica != set.Self && (isPrompt || IsEarlierOrphan(presence, cutoff)))
+            )
             {
                 var isHeld = set.Listing.IsInLeaveGrace(other);
                 var unlists = (isHeld || other is { Term: 0, LeaveGrace.Ticks: > 0 }) && set.GetLocal(other.Id) is null;
                 found.Add((index, other, unlists && isHeld ? RemovalFate.Unlisted : RemovalFate.Elsewhere));
                 if (unlists)
-                    unlistings.Add(EndOf(other, record, cutoff));
+                    uncounted.Add(EndOf(other, record, cutoff));
             }
         }
 
-        return new Ends(this, set.Self.Shard, [.. ends.Select(end => end.End), .. unlistings], results =>
+        return new Ends(this, set.Self.Shard, [.. ends.Select(end => end.End), .. uncounted], results =>
             [
                 .. found,
                 .. from end in ends.Zip(results)
@@ -98,6 +102,8 @@ internal sealed class RemovalBatch(List<DueRemoval> removals, Action<ILookup<int
                 select (end.First.Index, end.First.Own, RemovalFate.Ended),
             ]
         );
+
+        bool IsEarlierOrphan(Presence presence, LeaseStamp cutoff) => set.Listing.IsOrphan(presence) && presence.Stamps.Renewal < cutoff;
     }
 
     /// <summary>Runs in a shard that has not applied the removals. No other node lists the presences of a shard that stays down.</summary>

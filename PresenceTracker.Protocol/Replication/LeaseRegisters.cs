@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Handovers;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// A lease as three last-writer-wins registers (Johnson and Thomas, 1975): its renewal, its meta and its visibility. A call and another
+/// A lease as four last-writer-wins registers (Johnson and Thomas, 1975): its renewal, meta, visibility and duration. A call and another
 /// node's copy have the same form. A register that they do not write has the default stamp, which never wins.
 /// </summary>
 internal readonly record struct LeaseRegisters(LeaseStamps Stamps)
@@ -34,13 +34,21 @@ internal readonly record struct LeaseRegisters(LeaseStamps Stamps)
     public static LeaseRegisters Of(Presence copy) =>
         new(copy.Stamps with { Renewal = default })
         {
+            Duration = copy.Timing.Duration,
             Meta = copy.Meta,
             IsInvisible = copy.IsInvisible,
             Since = copy.SinceUnixSeconds,
         };
 
     public static LeaseRegisters Of(WriteOperation.Track track, LeaseStamp stamp, bool writesMeta, MonotonicTime now) =>
-        new(new LeaseStamps(stamp, writesMeta ? stamp : default, track.IsInvisible is null ? default : stamp))
+        new(
+            new LeaseStamps(
+                stamp,
+                writesMeta ? stamp : default,
+                track.IsInvisible is null ? default : stamp,
+                track.KeepsDuration ? default : stamp
+            )
+        )
         {
             RenewedAt = now,
             Duration = track.Lease,
@@ -65,10 +73,14 @@ internal readonly record struct LeaseRegisters(LeaseStamps Stamps)
         var renewal = other.Stamps.Renewal > Stamps.Renewal ? other : this;
         var meta = other.Stamps.Meta > Stamps.Meta ? other : this;
         var visibility = other.Stamps.Visibility > Stamps.Visibility ? other : this;
-        return new(new LeaseStamps(renewal.Stamps.Renewal, meta.Stamps.Meta, visibility.Stamps.Visibility))
+        var duration = other.Stamps.Duration > Stamps.Duration ? other : this;
+
+        // A copy from a node of 0.14 has a stamp for its duration, but no value.
+        var knownDuration = Duration > TimeSpan.Zero ? Duration : other.Duration;
+        return new(new LeaseStamps(renewal.Stamps.Renewal, meta.Stamps.Meta, visibility.Stamps.Visibility, duration.Stamps.Duration))
         {
             RenewedAt = renewal.RenewedAt,
-            Duration = renewal.Duration,
+            Duration = duration.Duration > TimeSpan.Zero ? duration.Duration : knownDuration,
             Meta = meta.Meta,
             IsInvisible = visibility.IsInvisible,
             Since = visibility.IsInvisible == IsInvisible ? Since : visibility.Since,

@@ -12,7 +12,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// - Arrivals: a join replaces the key's held presences, and those on a departed (suspect, down or gone) node. While that node's users keep
 ///   arriving elsewhere, its <see cref="DepartureHold"/> extends the leave grace of the rest.
 /// - Leases (<c>Term</c> above 0): presences that a program renews through any node. A node ends its copy once it lists a newer one,
-///   unless that lacks one of its writes.
+///   unless that lacks one of its writes. A lost node's lease is held as an <em>orphan</em>, until <see cref="LeaseAdoption"/> moves it.
 /// </summary>
 /// <param name="self">Identifies the presences that this run of the local shard writes.</param>
 /// <param name="version">The initial version of the topic views.</param>
@@ -41,6 +41,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
     /// <summary>Without one, the local copy of a lease always yields to a newer one.</summary>
     public ILeaseHolder? Holder { get; set; }
+
+    /// <summary>Without one, a lease ends with its node.</summary>
+    public LeaseAdoption? Adoption { get; set; }
 
     public Arrivals Arrivals { get; } = new();
 
@@ -135,8 +138,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
         if (hasReconnected || (_readable.SameKeyAs(presence).Count == 1 && !_superseded.Contains(presence)))
         {
-            // The successor of a reconnected client, or of a login that a newer one replaced, is known to exist. Wait the maximum for it.
-            var waitMin = presence.LoginStamp == 0 && !hasReconnected ? SuccessorWaitMin : SuccessorWaitMax;
+            // The successor of a reconnected client, a replaced login or a lease that has moved is known to exist. Wait the maximum for it.
+            var hasKnownSuccessor = hasReconnected || presence.LoginStamp != 0 || presence.Term > 0;
+            var waitMin = hasKnownSuccessor ? SuccessorWaitMax : SuccessorWaitMin;
             var wait = TimeSpan.FromTicks(Math.Clamp(presence.LeaveGrace.Ticks, waitMin.Ticks, SuccessorWaitMax.Ticks));
             _holds.Add(presence, now + wait, LeaveReason.Replaced);
         }
@@ -183,14 +187,23 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// <summary>Returns the newest listed presence of a lease, or null if there is none.</summary>
     public Presence? NewestOf(PresenceId lease) => NewestOf(_readable.WithId(lease));
 
-    /// <summary>Handles a presence whose node is gone: it leaves, or is held if it has a leave grace.</summary>
+    /// <summary>Returns the newest copy of a lease that is held until a node adopts it, or null if there is none.</summary>
+    public Presence? OrphanOf(PresenceId lease) => _holds.WithId(lease).Where(IsOrphan).MaxBy(copy => (copy.Term, copy.Node));
+
+    public bool IsOrphan(Presence presence) => presence.Timing.OutlivesNode && presence.Replica != self && IsInLeaveGrace(presence);
+
+    /// <summary>Handles a presence whose node is gone: it leaves, or is held if it is an orphan or has a leave grace.</summary>
     /// <param name="hidden">Why the node's data is no longer shown. Its leave reason may change before the grace ends.</param>
     public void LeaveOrHold(Presence presence, Visibility hidden, MonotonicTime now)
     {
         if (_suppressed.Remove(presence))
             return;
 
-        if (presence.LeaveGrace > TimeSpan.Zero && !_superseded.Contains(presence))
+        if (Adoption?.TryHold(presence) is { } deadline)
+        {
+            _holds.Add(presence, deadline, hidden.Reason, hidden);
+        }
+        else if (presence.LeaveGrace > TimeSpan.Zero && !_superseded.Contains(presence))
         {
             _holds.Add(presence, now + presence.LeaveGrace, hidden.Reason, hidden);
             if (presence.Term == 0)
@@ -334,6 +347,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         {
             if (isNew && IsArrivalOf(previous, presence))
                 Arrivals.Add(previous, isHeld: true);
+            if (IsOrphan(previous))
+                Adoption?.OnReplaced(previous, presence);
             Exchange(previous, presence);
         }
         else
@@ -372,6 +387,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
             if (present.Term == 0 || !newest.IsNewerThan(present))
                 continue;
 
+            if (IsOrphan(present))
+                Adoption?.OnReplaced(present, newest);
             if (present.Replica == self)
             {
                 isOwnOlder = Holder?.Keeps(present, newest, isNew: present == presence) != true;

@@ -23,14 +23,55 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
 
     private readonly LookupTable<PresenceId, HeldLease> _held = new();
     private readonly List<PresenceId> _contested = [];
+    private MonotonicTime? _adoptedAt;
 
     /// <summary>Null unless the node is stopping.</summary>
     public LeaseHandover? Handover { get; set; }
+
+    /// <summary>False if this node has opted out.</summary>
+    public bool OutlivesNode { get; set; } = true;
+
+    /// <summary>The time of the input that the shard is handling.</summary>
+    public MonotonicTime Now { get; set; }
 
     /// <returns>Null if this node does not hold the lease.</returns>
     public HeldLease? Find(PresenceId id) => _held.TryGet(id, out var held) ? held : null;
 
     public LeaseStamps StampsOf(PresenceId id) => Find(id)?.Stamps ?? default;
+
+    public LeaseTiming TimingOf(PresenceId id)
+    {
+        if (Find(id) is not { } held)
+            return default;
+
+        var timing = new LeaseTiming(PublishedDurationOf(held), OutlivesNode);
+        return timing.IsLong ? timing with { ExpiresBy = ExpiryOf(held) + LeaseTiming.LatenessMax } : timing;
+    }
+
+    /// <summary>Completes a write. It replicates a renewal only if the duration has changed, or the published expiry is early.</summary>
+    public WriteResult PublishTiming(PresenceId id, Presence own, TrackResult result)
+    {
+        if (Find(id) is not { } held)
+            return new WriteResult(result, own);
+
+        var published = own.Timing;
+        if (published.Duration != PublishedDurationOf(held) || (published.IsLong && published.ExpiresBy < ExpiryOf(held)))
+        {
+            set.Republish(own);
+            own = set.GetLocal(id)!;
+        }
+
+        return new WriteResult(result, own) { Lease = held };
+    }
+
+    public TrackResult Republish(PresenceId id)
+    {
+        if (set.GetLocal(id) is not { } own)
+            return NotTracked;
+
+        set.Republish(own);
+        return new TrackResult(TrackStatus.Unchanged, own.Ref);
+    }
 
     public bool Keeps(Presence own, Presence newer, bool isNew)
     {
@@ -71,15 +112,27 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         if (endedAt > stamp)
             return new TrackResult(TrackStatus.Tracked, track.Ref);
 
-        // The default visibility dates from the last end, so it does not show a user that a later copy hides.
-        var lease = LeaseRegisters.Of(track, stamp, writesMeta: track.Predecessor?.SuppliesMeta != true, now);
+        // The lease of a silent holder lives on, so this is only a renewal of it.
+        var silent = track.Predecessor is { HasEnded: false } && Handover is null ? track.Predecessor.Copy : null;
+        var continues = silent is { Timing.OutlivesNode: true } && silent.Stamps.Renewal >= endedAt;
+        var keepsMeta = continues && !track.OrUpdate;
+
+        // The defaults date from the last end, so that they do not show a user that a later copy hides, or shorten its lease.
+        var lease = LeaseRegisters.Of(track, stamp, writesMeta: !keepsMeta && track.Predecessor?.SuppliesMeta != true, now);
+        if (track.KeepsDuration)
+            lease = lease with { Stamps = lease.Stamps with { Duration = endedAt } };
         if (track.IsInvisible is null)
             lease = lease with { Stamps = lease.Stamps with { Visibility = endedAt } };
         if (track.Predecessor is { Copy: var copy } predecessor)
         {
+            // A new lease does not get the duration of one that has just ended.
+            var inherited = LeaseRegisters.Of(copy);
+            if (predecessor.HasEnded)
+                inherited = inherited with { Duration = track.Lease, Stamps = inherited.Stamps with { Duration = default } };
+
             // A lease whose holder has missed its end passes nothing on, and a change of visibility does not bring it back.
             if (copy.Stamps.Renewal >= endedAt)
-                lease = LeaseRegisters.Of(copy).Merge(lease);
+                lease = inherited.Merge(lease);
             else if (predecessor.SuppliesMeta)
                 return NotTracked;
         }
@@ -88,7 +141,10 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         if (Handover is not null && LeaseHandover.AppliesTo(track.Id))
             (track, term, lease) = AsProvisional(track, term, lease, now);
         _held[track.Id] = lease.Held;
-        return set.Track(track with { Meta = lease.Meta, IsInvisible = lease.IsInvisible }, term);
+        var since = continues ? lease.Since : track.Since;
+        var result = set.Track(track with { Meta = lease.Meta, IsInvisible = lease.IsInvisible, Since = since }, term);
+        var isOnlyRenewed = keepsMeta && track.Predecessor is { SuppliesMeta: false };
+        return isOnlyRenewed ? result with { Status = TrackStatus.AlreadyTracked } : result;
     }
 
     public TrackResult Renew(WriteOperation.Renew renew, MonotonicTime now)
@@ -100,6 +156,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         var track = new WriteOperation.Track(renew.Id, renew.Ref, meta, own.LeaveGrace, isUpdate, renew.Lease, renew.Since)
         {
             IsInvisible = renew.IsInvisible,
+            KeepsDuration = renew.KeepsDuration,
         };
         return TrackAgain(own, track, StampOf(renew), now);
     }
@@ -126,11 +183,39 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         if (set.GetLocal(id) is not { } own || set.Listing.NewestOf(id) == own || Handover?.IsMoving(id, isNew: false) == true)
             return NotTracked;
 
-        var lease = RegistersOf(own);
-        foreach (var copy in set.Listing.WithId(id))
-            lease = lease.Merge(LeaseRegisters.Of(copy));
+        var lease = WithListedWrites(id, RegistersOf(own));
         _held[id] = lease.Held;
         return set.Rewrite(own, lease.LooksLike(own) ? own.Ref : reclaim.Ref, lease, set.NextTerm(id));
+    }
+
+    /// <summary>Tracks a lost node's lease with the next term. It keeps its ref, so that readers see no change.</summary>
+    public TrackResult Adopt(WriteOperation.Adopt adopt)
+    {
+        var (id, (copy, expiresAt)) = (adopt.Id, adopt.Orphan);
+        var isNeeded = adopt.Orphan.IsReplaced ? set.Listing.NewestOf(id) is not null : set.Listing.OrphanOf(id) is not null;
+        if (!isNeeded || Handover is not null)
+            return NotTracked;
+
+        if (ends.After(id, copy.Stamps.Renewal, Now) is { } end)
+        {
+            UnlistOrphans(end, text: null);
+            return NotTracked;
+        }
+
+        var own = set.GetLocal(id);
+        if (own is null && expiresAt <= Now)
+            return NotTracked;
+
+        var lease = LeaseRegisters.Of(copy) with { Stamps = copy.Stamps.Adopted, RenewedAt = expiresAt + -copy.Timing.Duration };
+        lease = WithListedWrites(id, own is null ? lease : RegistersOf(own).Merge(lease));
+        _held[id] = lease.Held;
+        _adoptedAt = Now;
+        if (own is not null)
+            return set.Rewrite(own, lease.LooksLike(own) ? own.Ref : adopt.Ref, lease, set.NextTerm(id));
+
+        var @ref = set.Listing.WithId(id).FirstOrDefault(lease.LooksLike)?.Ref ?? adopt.Ref;
+        var track = new WriteOperation.Track(id, @ref, lease.Meta, copy.LeaveGrace, OrUpdate: false, lease.Duration, lease.Since);
+        return set.Track(track with { IsInvisible = lease.IsInvisible }, set.NextTerm(id));
     }
 
     public TrackResult TakeOver(WriteOperation.TakeOver takeOver, MonotonicTime now)
@@ -183,7 +268,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         // A copy on another node can have missed the last renewal, and with it a shorter duration. It then ends too.
         var result = set.Untrack(id, RemovalCause.LeaseExpired);
         var hasCopy = set.Replicas.HighestTermOf(id) > 0 || Handover?.HasOffered(id) == true;
-        if (result.Status == TrackStatus.Untracked && hasCopy)
+        if (result.Status == TrackStatus.Untracked && (hasCopy || ends.MayBePartitioned(now)))
             ends.RememberAndSend(new LeaseEnd(id, StampsOf(id).Renewal), now);
         return result;
     }
@@ -193,19 +278,31 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
     {
         var own = set.GetLocal(end.Id);
         if (own is not null && !HasEffect(end))
+        {
+            // An adopter must not take the lease for ended.
+            if (own.Stamps.Renewal < end.NotAfter)
+                set.Republish(own);
             return new TrackResult(TrackStatus.AlreadyTracked, own.Ref);
+        }
 
         var arrival = clock.Next();
         var ended = new LeaseEnd(end.Id, arrival.AtMost(end.NotAfter));
-        if (own is not null && !end.IsPartOfRemoval)
+        var endsOrphan = set.Listing.OrphanOf(end.Id)?.Stamps.Renewal < ended.At;
+        if ((own is not null || endsOrphan) && !end.IsPartOfRemoval)
             ends.RememberAndSend(ended, now);
         else if (!end.IsPartOfRemoval && !end.IsFirstAttempt)
             ends.Remember(ended, now);
 
+        // A node that never receives the adopted copy would adopt the orphan again.
+        if (own is { Term: > 1 } && !end.IsPartOfRemoval && now - _adoptedAt < LeaseAdoption.HoldMax)
+            ends.Log(ended);
+        UnlistOrphans(ended, end.Text);
+
         // The user was last seen when the lease ended on the other node.
         if (own is not null && arrival - ended.At > LateEnd)
             silentOwners.Add(end.Id, now + (ended.At - arrival));
-        return set.Untrack(end.Id, end.Text is null ? RemovalCause.Untracked : RemovalCause.Removed, end.Text);
+        var result = set.Untrack(end.Id, end.Text is null ? RemovalCause.Untracked : RemovalCause.Removed, end.Text);
+        return endsOrphan ? new TrackResult(TrackStatus.Untracked, null) : result;
     }
 
     /// <summary>Dates the last renewal after a removal that it has followed, although its stamp, from before a merge, is earlier.</summary>
@@ -241,6 +338,29 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         if (_contested.Count > 0)
             effects.Add(new ReplicationEffect.ReclaimLeases([.. _contested.Distinct()]));
         _contested.Clear();
+    }
+
+    private static TimeSpan PublishedDurationOf(HeldLease held) =>
+        TimeSpan.FromMilliseconds((long)Math.Ceiling(held.Duration.TotalMilliseconds));
+
+    private LeaseStamp ExpiryOf(HeldLease held) => clock.Next() + (held.ExpiresAt - Now);
+
+    private LeaseRegisters WithListedWrites(PresenceId id, LeaseRegisters lease)
+    {
+        foreach (var copy in set.Listing.WithId(id))
+        {
+            // The duration of a later renewal does not count from an earlier one. That copy's holder will reclaim the lease.
+            var stamps = copy.Stamps.Renewal > lease.Stamps.Renewal ? copy.Stamps with { Duration = default } : copy.Stamps;
+            lease = lease.Merge(LeaseRegisters.Of(copy) with { Stamps = stamps with { Renewal = default } });
+        }
+
+        return lease;
+    }
+
+    private void UnlistOrphans(LeaseEnd end, string? text)
+    {
+        while (set.Listing.OrphanOf(end.Id) is { } orphan && orphan.Stamps.Renewal < end.At)
+            set.Listing.Leave(orphan, text is null ? LeaveReason.Untracked : LeaveReason.Removed, text);
     }
 
     private LeaseRegisters RegistersOf(Presence own) => LeaseRegisters.Of(own, Find(own.Id)!);

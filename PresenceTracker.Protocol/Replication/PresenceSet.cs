@@ -100,6 +100,7 @@ internal sealed class PresenceSet
             TrackedAt = trackedAt,
             Place = track.Place,
             Stamps = StampsOf(track.Id, term),
+            Timing = TimingOf(track.Id, term),
         };
         if (Listing.HasLaterAttemptThan(presence))
         {
@@ -153,6 +154,9 @@ internal sealed class PresenceSet
         _self.Get(id) is { } existing
             ? Replace(existing, @ref, existing.Meta, existing.LeaveGrace)
             : new TrackResult(TrackStatus.NotTracked, null);
+
+    /// <summary>Writes a lease of this node again with its current stamps and timing. Readers see no change.</summary>
+    internal void Republish(Presence own) => Replace(own, own.Ref, own.Meta, own.LeaveGrace);
 
     /// <summary>Gives a lease of this node a higher term and this content.</summary>
     internal TrackResult Rewrite(Presence own, string @ref, LeaseRegisters content, int term) =>
@@ -311,6 +315,7 @@ internal sealed class PresenceSet
         var presence = new Presence(Self, NextSequence(), id, @ref, meta, leaveGrace, term ?? existing.Term)
         {
             Stamps = StampsOf(id, existing.Term),
+            Timing = TimingOf(id, existing.Term),
             SinceUnixSeconds = existing.SinceUnixSeconds,
             IsInvisible = existing.IsInvisible,
             LoginStamp = login?.LoginStamp ?? existing.LoginStamp,
@@ -344,6 +349,7 @@ internal sealed class PresenceSet
         var toggled = new Presence(Self, NextSequence(), existing.Id, @ref, meta, leaveGrace, term ?? existing.Term)
         {
             Stamps = StampsOf(existing.Id, existing.Term),
+            Timing = TimingOf(existing.Id, existing.Term),
             SinceUnixSeconds = since,
             IsInvisible = !existing.IsInvisible,
             LoginStamp = existing.LoginStamp,
@@ -372,6 +378,8 @@ internal sealed class PresenceSet
     }
 
     private LeaseStamps StampsOf(PresenceId id, int term) => term > 0 && Listing.Holder is { } holder ? holder.StampsOf(id) : default;
+
+    private LeaseTiming TimingOf(PresenceId id, int term) => term > 0 && Listing.Holder is { } holder ? holder.TimingOf(id) : default;
 
     private ulong NextSequence() => _self.Context + 1;
 

@@ -1,4 +1,5 @@
 using PresenceTracker.Protocol.Leases;
+using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Removals;
 
 namespace PresenceTracker.Protocol.Replication;
@@ -9,15 +10,45 @@ namespace PresenceTracker.Protocol.Replication;
 /// </summary>
 internal sealed class RepeatedEnds(PresenceSet set, ReplicationOptions options, RememberedRemovals removals)
 {
+    private const int LostPeersMax = 64;
+
+    // A partition begins up to this long before a peer is marked down.
+    private static readonly TimeSpan DetectionMax = TimeSpan.FromSeconds(30);
+
     private readonly EndedLeases _ended = new(options.EndedLeasesMax, options.EndedLeasesKeptFor);
 
     // The copies that have missed an end of this batch.
     private readonly List<Presence> _outdated = [];
+    private readonly List<LeaseEnd> _missed = [];
+
+    // When each peer that has not returned was marked down, by process id.
+    private readonly SortedDictionary<ulong, MonotonicTime> _downAt = [];
     private int _forgotten;
+
+    /// <summary>Whether a lost peer may have adopted this node's leases, and can return before they expire.</summary>
+    public bool MayBePartitioned(MonotonicTime now) => _downAt.Count > 0 && now - _downAt.Values.Max() < options.EndedLeasesKeptFor;
+
+    public void OnMembershipChanged(MembershipEffect effect, MonotonicTime now)
+    {
+        if (effect is MembershipEffect.NodeDown(var down))
+        {
+            if (_downAt.Count >= LostPeersMax)
+                _downAt.Remove(_downAt.MinBy(peer => peer.Value).Key);
+            _downAt[down.Incarnation.ProcessId] = now;
+        }
+
+        // The returning node should end its adopted copies before this node lists them.
+        if (effect is MembershipEffect.NodeLive(var record) && _downAt.Remove(record.Node.Incarnation.ProcessId, out var since))
+            _missed.AddRange(_ended.AddedSince(since + -DetectionMax));
+    }
+
+    /// <summary>Puts the end into the log of commands, although no copy is known to have missed it.</summary>
+    public void Log(LeaseEnd end) => _missed.Add(end);
 
     /// <summary>The caller must send the end to the listed copies.</summary>
     public void Remember(LeaseEnd end, MonotonicTime now)
     {
+        _ended.Max = MayBePartitioned(now) ? options.EndedLeasesInPartitionMax : options.EndedLeasesMax;
         if (_ended.Add(end, now))
             _forgotten++;
         _outdated.AddRange(set.Replicas.HiddenWith(end.Id));
@@ -59,11 +90,12 @@ internal sealed class RepeatedEnds(PresenceSet set, ReplicationOptions options, 
 
             // A copy may have been renewed since its stamp was replicated, so its holder checks again.
             var ends = appeared.Concat(_outdated).Select(copy => EndAfter(copy.Id, copy.Stamps.Renewal, now));
-            if (ends.OfType<LeaseEnd>().Distinct().ToImmutableArray() is { IsEmpty: false } missed)
+            if (ends.OfType<LeaseEnd>().Concat(_missed).Distinct().ToImmutableArray() is { IsEmpty: false } missed)
                 effects.Add(new ReplicationEffect.LogLeaseEnds(missed));
         }
 
         _outdated.Clear();
+        _missed.Clear();
         if (_forgotten > 0)
         {
             effects.Add(new ReplicationEffect.ReportLeaseEndsDropped(_forgotten));

@@ -16,11 +16,15 @@ namespace PresenceTracker.Protocol.Replication;
 /// </remarks>
 internal sealed class ReplicationCore
 {
+    private const int RepublishedPerBatch = 1_000;
+
     private readonly ReplicationOptions _options;
     private readonly LeaseClock _clock;
     private readonly LeaseStamp _startedAt;
     private readonly TokenSource _tokens;
     private readonly RepeatedEnds _ends;
+    private readonly LeaseAdoption _adoption;
+    private readonly OutdatedEntries _outdatedEntries;
     private readonly ReplicaReports _reports; // Reports to gossip and readers how much of each node's data this shard has.
     private readonly FlushWindow _flush; // Decides when local changes are sent to peers.
     private readonly EpochRebuild _rebuild;
@@ -52,6 +56,8 @@ internal sealed class ReplicationCore
         Set = new PresenceSet(self, options.Set, self.Epoch == 0 ? before.Version : before.Version + 1) { FlushedTo = 0 };
         _ends = new RepeatedEnds(Set, options, removals);
         Set.Listing.Holder = Leases = new OwnLeases(Set, _silentOwners, _ends, clock);
+        Set.Listing.Adoption = _adoption = new LeaseAdoption(Set, _ends, clock, _tokens);
+        _outdatedEntries = new OutdatedEntries(clock);
         _pausedGraces = new PausedLeaveGraces(Set);
         _returning = new ReturningNodes(Set, options.ShowReturnedAfter, _tokens);
         _rebuild = new EpochRebuild(Set, before, options);
@@ -83,6 +89,8 @@ internal sealed class ReplicationCore
     public void Handle(ReplicationInput input, MonotonicTime now, List<ReplicationEffect> effects)
     {
         Set.Listing.Arrivals.Advance(now); // Sets the clock of the record of users who have reconnected to another node.
+        Leases.Now = _adoption.Now = now;
+        _adoption.Adopts = Leases is { OutlivesNode: true, Handover: null };
         switch (input)
         {
             case ReplicationInput.Started:
@@ -109,7 +117,11 @@ internal sealed class ReplicationCore
                     Set.Listing.BeginHold(hold);
                 else if (DepartureHold.EndedBy(effect) is { } responding)
                     Set.Listing.Arrivals.End(responding);
+                _adoption.OnMembershipChanged(effect);
+                _ends.OnMembershipChanged(effect, now);
                 Handle(effect, now);
+                if (_outdatedEntries.AreCausedBy(effect, now))
+                    effects.AddRange(Set.LocalLeases.Chunk(RepublishedPerBatch).Select(ids => new ReplicationEffect.RepublishLeases(ids)));
                 CompleteBatch(now, effects);
                 _returning.OnMembershipChanged(effect, effects);
                 break;
@@ -206,7 +218,8 @@ internal sealed class ReplicationCore
         if (result.Status == TrackStatus.NotTracked)
             return new WriteResult(result, null);
 
-        return new WriteResult(result, own) { Lease = own.Term > 0 ? Leases.Find(operation.Id) : null }; // Only a lease has a term.
+        // Only a lease has a term.
+        return own.Term == 0 ? new WriteResult(result, own) : Leases.PublishTiming(operation.Id, own, result);
     }
 
     private TrackResult Write(WriteOperation operation, MonotonicTime now) =>
@@ -216,6 +229,8 @@ internal sealed class ReplicationCore
             WriteOperation.Track track => Track(track),
             WriteOperation.Renew renew => Leases.Renew(renew, now),
             WriteOperation.TakeOver takeOver => Leases.TakeOver(takeOver, now),
+            WriteOperation.Adopt adopt => Leases.Adopt(adopt),
+            WriteOperation.Republish => Leases.Republish(operation.Id),
             WriteOperation.Release release => Leases.Release(release),
             WriteOperation.Expire expire => Leases.Expire(expire, now),
             WriteOperation.EndLease end => Leases.End(end, now),
@@ -402,6 +417,9 @@ internal sealed class ReplicationCore
             case ReplicationTimer.ShowReturnedDue due:
                 _returning.TimerFired(due, effects);
                 break;
+            case ReplicationTimer.AdoptionDue due:
+                _adoption.TimerFired(due.Token, effects);
+                break;
             case ReplicationTimer.RebuildDue due when due.Token == _rebuildTimer:
                 _rebuild.HasTimedOut = true;
                 break;
@@ -417,6 +435,7 @@ internal sealed class ReplicationCore
         batch = _silentOwners.Annotate(batch, now);
         Publish(batch, effects);
         _ends.BatchCompleted(batch, now, effects);
+        _adoption.BatchCompleted(effects);
 
         _reports.ReportChanged(effects);
         _flush.BatchCompleted(now, effects);

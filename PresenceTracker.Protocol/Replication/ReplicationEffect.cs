@@ -41,6 +41,12 @@ internal abstract record ReplicationEffect : IPartMessage
     /// <summary>Write a <see cref="WriteOperation.Reclaim"/> for each of these local leases.</summary>
     internal sealed record ReclaimLeases(ImmutableArray<PresenceId> Ids) : ReplicationEffect;
 
+    /// <summary>Write a <see cref="WriteOperation.Adopt"/> for each of these leases.</summary>
+    internal sealed record AdoptLeases(ImmutableArray<Orphan> Orphans) : ReplicationEffect;
+
+    /// <summary>Write a <see cref="WriteOperation.Republish"/> for each of these local leases.</summary>
+    internal sealed record RepublishLeases(PresenceId[] Ids) : ReplicationEffect;
+
     /// <summary>Count this many lease ends as forgotten early, because more arrived than the shard can remember.</summary>
     public sealed record ReportLeaseEndsDropped(int Count) : ReplicationEffect;
 
@@ -83,4 +89,7 @@ internal abstract record ReplicationTimer(ulong Token)
 
     /// <summary>The recovery after a crash has timed out, so the shard resumes with the state that it has.</summary>
     public sealed record RebuildDue(ulong Token) : ReplicationTimer(Token);
+
+    /// <summary>Orphans may be due for adoption.</summary>
+    public sealed record AdoptionDue(ulong Token) : ReplicationTimer(Token);
 }

@@ -49,8 +49,11 @@ internal sealed record ReplicationOptions
     /// </summary>
     public int EndedLeasesMax { get; init; } = 1_024;
 
-    /// <summary>How long the shard remembers a lease end. Default 20 min: as long as a silent node is kept.</summary>
-    public TimeSpan EndedLeasesKeptFor { get; init; } = TimeSpan.FromMinutes(20);
+    /// <summary>The same while a peer is lost, because that may have adopted every lease of this node.</summary>
+    public int EndedLeasesInPartitionMax { get; init; } = 16_384;
+
+    /// <summary>How long the shard remembers a lease end. Default 1 day: as long as another node's copy can last.</summary>
+    public TimeSpan EndedLeasesKeptFor { get; init; } = TimeSpan.FromDays(1);
 
     /// <summary>
     /// The most parts in the response to one pull (a peer's request for missing changes). Default 4: that many chunks of 64 KB each may be

@@ -47,6 +47,9 @@ internal abstract record WriteOperation(PresenceId Id)
         /// <summary>The requested visibility. With null, an existing presence keeps its visibility and a new one is visible.</summary>
         public bool? IsInvisible { get; init; }
 
+        /// <summary>Whether an existing lease keeps its duration, because <c>Lease</c> is only a default.</summary>
+        public bool KeepsDuration { get; init; }
+
         /// <summary>As <see cref="Presence.LoginStamp"/>, for a presence that is new.</summary>
         public long LoginStamp { get; init; }
 
@@ -77,12 +80,22 @@ internal abstract record WriteOperation(PresenceId Id)
         /// <summary>The new <see cref="Presence.SinceUnixSeconds"/>, if the visibility changes.</summary>
         public long Since { get; init; }
 
+        /// <inheritdoc cref="Track.KeepsDuration"/>
+        public bool KeepsDuration { get; init; }
+
         internal bool IsOverdue(LeaseClock clock) => Until is { } until && clock.Next() > until;
     }
 
     /// <summary>Makes this node the newest holder of a lease again, because the newest copy lacks one of its writes.</summary>
     /// <param name="Ref">Used only if the meta or the visibility changes.</param>
     internal sealed record Reclaim(PresenceId Id, string Ref) : WriteOperation(Id);
+
+    /// <summary>Takes over the lease of a lost node. The status is <c>NotTracked</c> if it has ended, or needs no adopter.</summary>
+    /// <param name="Ref">Used only if readers see no copy with the same content.</param>
+    internal sealed record Adopt(Orphan Orphan, string Ref) : WriteOperation(Orphan.Copy.Id);
+
+    /// <summary>Replicates the current stamps and timing of a lease, which its adopter would need.</summary>
+    internal sealed record Republish(PresenceId Id) : WriteOperation(Id);
 
     /// <summary>Takes over the lease of a stopping node. The status is <c>NotTracked</c> if it has ended, or has a newer holder.</summary>
     /// <param name="Until">After this time, by this node's clock, the operation has no effect.</param>

@@ -141,7 +141,14 @@ internal sealed class HoldChecker : Checker
             var hasArrivals = _restarted.Contains(node.ProcessId) || _hasArrivals.Contains((node.ProcessId, ProcessOf(presence)));
             var mayBeHeld = hasArrivals && presence is { Term: 0, LeaveGrace.Ticks: > 0 };
             var bound = mayBeHeld && presence.LeaveGrace < HoldMax ? HoldMax : presence.LeaveGrace;
-            if (now - hiddenAt > bound + Tolerance && now - state.DisturbedAt > presence.LeaveGrace + Tolerance)
+
+            // An orphan waits for its adopter, but hardly longer than it could have lasted.
+            if (presence.Timing is { OutlivesNode: true, Duration: var duration })
+                bound = new[] { presence.LeaveGrace, duration < HoldMax ? duration + Tolerance : HoldMax }.Max();
+            if (
+                now - hiddenAt > bound + Tolerance
+                && now - state.DisturbedAt > (presence.Term > 0 ? bound : presence.LeaveGrace) + Tolerance
+            )
                 throw Violation($"{node} still lists {presence}, although it hid that node at {hiddenAt} and may hold it for {bound}");
         }
 

@@ -12,16 +12,28 @@ internal sealed class LeaseHandoverChecker : Checker
     // An offer makes a time late by the delay of one message, and a receiver that is silent for this long is replaced.
     private static readonly TimeSpan OfferDelayMax = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan DetectionPoll = TimeSpan.FromMilliseconds(250);
+
     private readonly LookupTable<(ulong Process, string Key), bool> _everHeld = new();
     private readonly List<ulong> _losing = [];
     private SimulatedNode? _ignored;
 
-    public override string Rule => "a handover changes nothing about a lease";
+    public override string Rule => "a move changes nothing about a lease";
 
     public SortedDictionary<string, ExpectedLease> Leases { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The node will crash or find no receiver, so the leases that it has held may end early.</summary>
     public void MayLoseLeasesOf(SimulatedNode node) => _losing.Add(node.ProcessId);
+
+    /// <summary>Until all nodes have noticed the crash, an adopter can still give the node's leases their whole duration.</summary>
+    public void AllowForAdoption(SimulatedNode crashed)
+    {
+        var cluster = crashed.Cluster;
+        foreach (var lease in Leases.Values.Where(lease => _everHeld.Contains((crashed.ProcessId, lease.Id.Key))))
+            lease.AdoptedUntil = cluster.Events.Now + DetectionPoll + lease.DurationMax;
+        if (Convergence.UndetectedFailure(cluster) is not null)
+            cluster.Events.After(DetectionPoll, () => AllowForAdoption(crashed));
+    }
 
     /// <summary>A shard of the node will crash, and may then briefly lack the presences of other nodes.</summary>
     public void IgnoreReadsOf(SimulatedNode node) => _ignored = node;
@@ -77,7 +89,7 @@ internal sealed class LeaseHandoverChecker : Checker
                 // A crashed node's presences stay until its failure is detected.
                 var listed = node.ShardOf(lease.Id.Topic).View.GetAllById(lease.Id);
                 var newest = listed.Where(presence => !_losing.Contains(presence.Node.Incarnation.ProcessId)).MaxBy(one => one.Term);
-                if (newest is not null && (lease.HasEnded || now - lease.ExpiresAt > ReplicatedWithin))
+                if (newest is not null && (lease.HasEnded || now - lease.ExpiresAt > ReplicatedWithin + lease.Lateness))
                     throw Violation($"{node} lists {newest}, which has {(lease.HasEnded ? "ended" : "expired")}");
                 if (lease.WasHidden && newest is { IsInvisible: false })
                     throw Violation($"{node} shows {newest}, which was hidden");
@@ -99,7 +111,7 @@ internal sealed class LeaseHandoverChecker : Checker
             )
             {
                 var seenAt = node.LastSeen.Find(lease.Id.Key);
-                var isAtRenewal = seenAt >= lease.RenewalBeganAt && seenAt <= lease.RenewalEndedAt + OfferDelayMax.Ticks;
+                var isAtRenewal = seenAt >= lease.RenewalBeganAt && seenAt <= lease.RenewalEndedAt + (OfferDelayMax + lease.Lateness).Ticks;
                 var errorMs = (seenAt - lease.RenewalBeganAt) / TimeSpan.TicksPerMillisecond;
                 if (lease.IsInvisible ? seenAt is not null : !isAtRenewal)
                     throw Violation($"on {node}, {lease.Id} was last seen {errorMs} ms after its last renewal began");

@@ -87,11 +87,11 @@ internal sealed class LostChecker : Checker
         && node.Shards[shard].Core.Set.PositionOf(target.Replica)?.Context < target.Context;
 
     private static bool IsOwn(SimulatedNode node, PresenceEvent change) =>
-        node.Cluster.Truth.Find((change.Previous ?? change.Presence).Ref)?.Node == node;
+        node.Cluster.Truth.Find(change.Previous ?? change.Presence)?.Node == node;
 
     private void RequireValidReason(SimulatedNode node, int shard, Presence presence, bool isUpdated, string what)
     {
-        if (node.Cluster.Truth.Find(presence.Ref) is not { } entry || (isUpdated ? entry : entry.Latest).HasEnded)
+        if (node.Cluster.Truth.Find(presence) is not { } entry || (isUpdated ? entry : entry.Latest).HasEnded)
         {
             return;
         }

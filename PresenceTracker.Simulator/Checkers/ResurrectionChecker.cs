@@ -80,7 +80,10 @@ internal sealed class ResurrectionChecker : Checker
         var endedRefs = _endedRefs[(node.ProcessId, shard)];
         foreach (var change in batch.AllDiffs.SelectMany(diff => diff.Events))
         {
-            if (change.Kind != PresenceEventKind.Left && endedRefs.Contains(change.Presence.Ref))
+            if (
+                change.Kind != PresenceEventKind.Left
+                && (endedRefs.Contains(NameOf(change.Presence)) || HasFirstHolderEnded(change.Presence))
+            )
             {
                 throw Violation($"{change.Presence} is shown again on {node}, which has already reported its leave");
             }
@@ -88,9 +91,15 @@ internal sealed class ResurrectionChecker : Checker
             if (!isRelease && EndedBy(change, node, shard) is { } gone)
             {
                 endedRefs.Add(gone.Ref);
+                endedRefs.Add(NameOf(gone));
             }
         }
+
+        // An adopter may have missed the end. Its copy is another presence with the same ref, which must not come back either.
+        bool HasFirstHolderEnded(Presence presence) => endedRefs.Contains(presence.Ref) && !node.Cluster.Truth.WasAdopted(presence.Ref);
     }
+
+    private static string NameOf(Presence presence) => $"{presence.Ref} {presence.Term} {presence.Node.Incarnation.ProcessId}";
 
     // A node keeps a limited number of removal records. Drop those that it has evicted.
     private void ForgetOldest(SimulatedNode node)
@@ -115,7 +124,7 @@ internal sealed class ResurrectionChecker : Checker
             PresenceEventKind.Updated => change.Previous,
             _ => null,
         };
-        if (gone is null || node.Cluster.Truth.Find(gone.Ref) is not { HasEnded: true } entry)
+        if (gone is null || node.Cluster.Truth.Find(gone) is not { HasEnded: true } entry)
             return null;
 
         // The shard may hold a presence of a node that is away. If the same key appears, that presence leaves, although its owner has not

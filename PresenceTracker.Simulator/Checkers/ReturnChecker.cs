@@ -53,8 +53,8 @@ internal sealed class ReturnChecker : Checker
             if (change.Kind != PresenceEventKind.Joined)
             {
                 var core = node.Shards[shard].Core;
-                if (process == node.ProcessId && node.Cluster.Truth.Find(presence.Ref) is { HasEnded: true })
-                    _endedAt[presence.Ref] = (core.Self.Epoch, core.Set.PositionOf(core.Self)!.Value.Context);
+                if (process == node.ProcessId && node.Cluster.Truth.Find(presence) is { HasEnded: true })
+                    _endedAt[NameOf(presence)] = (core.Self.Epoch, core.Set.PositionOf(core.Self)!.Value.Context);
             }
             else
             {
@@ -72,13 +72,16 @@ internal sealed class ReturnChecker : Checker
             RequireCurrent(node, shard, presence, "was served by");
     }
 
+    // A lease keeps its ref when it moves.
+    private static string NameOf(Presence presence) => $"{presence.Ref} {presence.Term} {presence.Node.Incarnation.ProcessId}";
+
     private void RequireCurrent(SimulatedNode node, int shard, Presence presence, string what)
     {
         if (_returns[(node.ProcessId, shard)].GetValueOrDefault(presence.Node.Incarnation.ProcessId) is not { } atReturn)
             return;
 
         node.Cluster.Coverage.Add("presence of a returned node checked");
-        if (_endedAt.TryGet(presence.Ref, out var endedAt) && endedAt.CompareTo(atReturn) <= 0)
+        if (_endedAt.TryGet(NameOf(presence), out var endedAt) && endedAt.CompareTo(atReturn) <= 0)
             throw Violation($"{presence} {what} {node}, but it ended at {endedAt}, and its node returned at {atReturn}");
     }
 }

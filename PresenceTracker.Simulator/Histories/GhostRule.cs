@@ -2,7 +2,7 @@ namespace PresenceTracker.Simulator.Histories;
 
 /// <summary>
 /// Checks a history for ghost presences. Every listed presence was tracked, and has the same content on all nodes. It disappears soon after
-/// it is ended or updated, or its node stops without handing it over, unless a fault affected the nodes involved. No fault allows it to
+/// it is ended or updated, or its node stops and no other takes it over, unless a fault affected the nodes involved. No fault allows it to
 /// join again.
 /// </summary>
 internal static class GhostRule
@@ -232,24 +232,26 @@ internal static class GhostRule
     {
         foreach (var (session, presence) in shown)
         {
-            // A lease that has moved ends with its last holder.
-            var (node, since) = holders.Until(presence, end).MaxBy(holder => holder.Since);
-            var death = history.Disturbances.FirstOrDefault(one =>
-                one.DetectionDeadline is not null && one.Node == node && one.Span.From > since
-            );
-            if (death is null)
+            // A lease that has moved ends with the last of its holders.
+            var deaths = holders.Until(presence, end).Select(holder => DeathOf(holder, history)).ToList();
+            if (deaths.Contains(null) || deaths.MaxBy(one => one!.DetectionDeadline) is not { } death)
             {
                 continue;
             }
 
             var late = new Span(death.DetectionDeadline!.Value, session.SpanOf(presence, end).To);
-            var exemptions = history.DisturbancesAmong(session.Node).Concat(death.IsGracefulStop ? history.DisturbancesDuring(death) : []);
+            var exemptions = history.DisturbancesAmong(session.Node).Concat(history.DisturbancesDuring(death));
             foreach (var ghost in VisiblePart(presence, late).Subtract(exemptions.Select(one => one.EffectSpan), Tolerance))
             {
                 yield return $"node {session.Node} shows {presence} for {ghost}, after {death}";
             }
         }
     }
+
+    private static Disturbance? DeathOf(Holder holder, History history) =>
+        history.Disturbances.FirstOrDefault(one =>
+            one.DetectionDeadline is not null && one.Node == holder.Node && one.Span.From > holder.Since
+        );
 
     /// <summary>The part of the span in which the presence was shown.</summary>
     private static Span VisiblePart(ShownPresence presence, Span late) =>

@@ -68,9 +68,9 @@ internal sealed class History
         return _disturbances.Where(disturbance => disturbance.IsAmong(among));
     }
 
-    /// <summary>Returns the other faults that were active during a graceful stop, and that may have hindered its handover.</summary>
+    /// <summary>Returns the other faults that were active during a stop, and that may have hindered the move of its leases.</summary>
     public IEnumerable<Disturbance> DisturbancesDuring(Disturbance stop) =>
-        _disturbances.Where(other => other != stop && other.Span.Overlaps(stop.Span));
+        _disturbances.Where(other => other != stop && other.Span.Overlaps(stop.IsGracefulStop ? stop.Span : stop.StalePresenceSpan));
 
     /// <summary>Lists the faults, and then all writes and visible presences by key and time, for diagnosing a failure.</summary>
     public IEnumerable<string> Describe(TimeSpan end)

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Simulator.Histories;
 
 /// <summary>
-/// The nodes that clients saw as the holder of each ref. A lease keeps its ref in a handover, and the move causes no event, so only a later
-/// list or state names the new holder.
+/// The nodes that clients saw as the holder of each ref. A lease keeps its ref in a handover or an adoption, and the move causes no event,
+/// so only a later list or state names the new holder.
 /// </summary>
 internal sealed class Holders
 {
@@ -19,22 +19,24 @@ internal sealed class Holders
             .ToLookup(same => same.Key.Ref, same => new Holder(same.Key.Node, same.Min(seen => seen.At)), StringComparer.Ordinal);
     }
 
-    /// <summary>The refs that several nodes held, although none of those nodes stopped gracefully in the meantime.</summary>
+    /// <summary>The refs that several nodes held, although none of those nodes stopped or was unreachable in the meantime.</summary>
     public IEnumerable<IGrouping<string, Holder>> Unexplained =>
-        _byRef.Where(holders =>
-            holders.Count() > 1
-            && !holders.Any(holder => HasHandedOver(holder.Node, new Span(holder.Since, holders.Max(other => other.Since))))
-        );
+        _byRef.Where(holders => holders.Count() > 1 && !MayHaveMoved(holders, holders.Max(holder => holder.Since)));
 
-    /// <summary>The holder with which the presence was shown.</summary>
-    public Holder First(ShownPresence presence) => _byRef[presence.Ref].Single(holder => holder.Node == presence.Holder);
-
-    /// <summary>The holder with which the presence was shown, and those that it had handed the lease to by the given time.</summary>
+    /// <summary>The holder with which the presence was shown, and those to which the lease may have moved by the given time.</summary>
     public IEnumerable<Holder> Until(ShownPresence presence, TimeSpan time) =>
-        First(presence) is var first && HasHandedOver(first.Node, new Span(first.Since, time)) ? _byRef[presence.Ref] : [first];
+        MayHaveMoved(_byRef[presence.Ref], time)
+            ? _byRef[presence.Ref]
+            : _byRef[presence.Ref].Where(holder => holder.Node == presence.Holder);
 
-    private bool HasHandedOver(int node, Span span) =>
-        _history.Disturbances.Any(one => one.IsGracefulStop && one.Node == node && one.Span.From <= span.To && span.From <= one.Span.To);
+    // An isolated node adopts the leases of all others, so a fault of any holder can explain a move.
+    private bool MayHaveMoved(IEnumerable<Holder> holders, TimeSpan until)
+    {
+        var since = holders.Min(holder => holder.Since);
+        return _history
+            .DisturbancesAmong(holders.Select(holder => holder.Node))
+            .Any(one => one.Other is null && one.Span.From <= until && since <= one.StalePresenceSpan.To);
+    }
 }
 
 /// <param name="Since">When a client first saw the ref with this node.</param>

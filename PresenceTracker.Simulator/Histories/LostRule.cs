@@ -2,8 +2,8 @@ namespace PresenceTracker.Simulator.Histories;
 
 /// <summary>
 /// Checks that no presence is lost. After an acknowledged track or renewal, every node lists the key until a request ends it. Faults of the
-/// listing node, the holder or their link are exempt. If the holder crashes, the key may be missing until its next renewal. A graceful
-/// stop of the holder loses nothing, unless another fault hinders its handover.
+/// listing node, the holder or their link are exempt. A stop or a crash of the holder loses nothing, unless another fault
+/// hinders the move of its leases, or the write has had no time to reach another node.
 /// </summary>
 internal static class LostRule
 {
@@ -48,9 +48,9 @@ internal static class LostRule
                     var exemptions = history
                         .DisturbancesAmong(holders.Append(session.Node))
                         .Where(one =>
-                            one.Node == session.Node || !(IsUnhinderedHandover(one, history) || IsStopOfFormerHolder(one, write, holding))
+                            one.Node == session.Node || !(MustSurvive(write, one, history) || IsStopOfFormerHolder(one, write, holding))
                         )
-                        .Select(one => IsUnhinderedHandover(one, history) ? one.EffectSpan : ExemptionOf(one, write, holders));
+                        .Select(one => MustSurvive(write, one, history) ? one.EffectSpan : ExemptionOf(one, write, holders));
                     required += span.Length > TimeSpan.Zero ? span.Length : TimeSpan.Zero;
                     foreach (var checkedSpan in span.Subtract(exemptions, TimeSpan.Zero))
                     {
@@ -79,8 +79,13 @@ internal static class LostRule
         && disturbance.Span.From + InjectionDelay < write.Began
         && holding.Where(holder => holder.Node == disturbance.Node).All(holder => holder.Since < disturbance.Span.From + InjectionDelay);
 
-    private static bool IsUnhinderedHandover(Disturbance disturbance, History history) =>
-        disturbance.IsGracefulStop && !history.DisturbancesDuring(disturbance).Any();
+    private static bool MustSurvive(LeaseWrite write, Disturbance stop, History history)
+    {
+        if (stop.DetectionDeadline is null || history.DisturbancesDuring(stop).Any())
+            return false;
+
+        return stop.IsGracefulStop || write.Ended + Propagation <= stop.Span.From;
+    }
 
     private static Span ExemptionOf(Disturbance disturbance, LeaseWrite write, SortedSet<int> holders) =>
         disturbance.DetectionDeadline is not null

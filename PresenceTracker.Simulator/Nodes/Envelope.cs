@@ -44,5 +44,6 @@ internal sealed record GossipEnvelope(SimulatedNode From, NodeId Sender, GossipM
             Attempt = entry.Attempt,
             Place = entry.Place,
             Stamps = entry.Stamps,
+            Timing = entry.Timing,
         };
 }

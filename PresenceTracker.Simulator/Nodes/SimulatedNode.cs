@@ -37,7 +37,15 @@ internal sealed class SimulatedNode
         Publisher = new SimulatedPublisher(this);
         Coordinator = new SimulatedCoordinator(this);
         Owners = new SimulatedOwners(this);
-        Monitor = new SimulatedMonitor(this, Options.Membership with { Seeds = cluster.SeedAddresses }, prng.Fork());
+        Monitor = new SimulatedMonitor(
+            this,
+            Options.Membership with
+            {
+                Seeds = cluster.SeedAddresses,
+                HandsLeasesOver = true,
+            },
+            prng.Fork()
+        );
         Delivery = new SimulatedDelivery(this);
         Reporter = Options.Reporting is { } reporting ? new SimulatedReporter(this, reporting) : null;
         Bans = new SimulatedBans(this);

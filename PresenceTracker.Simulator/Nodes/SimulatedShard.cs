@@ -223,6 +223,8 @@ internal sealed class SimulatedShard : SimulatedPart
                         Node.Cluster.Truth.Written(Node, operations[i], written.Results[i]);
                         if (operations[i] is WriteOperation.Reclaim && written.Results[i].Presence is not null)
                             Node.Cluster.Coverage.Add("lease reclaimed");
+                        if (operations[i] is WriteOperation.Adopt && written.Results[i].Presence is not null)
+                            Node.Cluster.Coverage.Add("lease adopted");
                         if (written.Results[i] is { Result.Status: TrackStatus.Tracked, Presence.Term: > 1 })
                             Node.Cluster.Coverage.Add("lease taken over");
                     }

@@ -80,6 +80,7 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
     private WriteOperation.Track Renewal(ExpectedLease lease, SimulatedNode node, TimeSpan duration)
     {
         (lease.Meta, lease.ExpiresAt, lease.RenewalBeganAt) = (NextMeta(), cluster.Events.Now + duration, SimulatedTable.UtcNowOf(node));
+        lease.DurationMax = duration > lease.DurationMax ? duration : lease.DurationMax;
         return new(lease.Id, node.NextRef(), lease.Meta, lease.LeaveGrace, OrUpdate: true, duration, lease.Since)
         {
             IsInvisible = lease.WasHidden ? true : null,
@@ -187,6 +188,14 @@ internal sealed record ExpectedLease(PresenceId Id, bool IsInvisible, long Since
     public Meta Meta { get; set; } = Meta.Empty;
 
     public MonotonicTime ExpiresAt { get; set; }
+
+    public TimeSpan DurationMax { get; set; }
+
+    /// <summary>Until when an adopter may list it; null unless a holder has crashed.</summary>
+    public MonotonicTime? AdoptedUntil { get; set; }
+
+    /// <summary>How much later it may expire, because its holder has crashed.</summary>
+    public TimeSpan Lateness => AdoptedUntil is { } until && until > ExpiresAt ? until - ExpiresAt : TimeSpan.Zero;
 
     /// <summary>When the backend made its last renewal, in UTC ticks.</summary>
     public long RenewalBeganAt { get; set; }

@@ -15,11 +15,14 @@ internal sealed class OrderedBackend(SimulatedCluster cluster, PresenceId id, Fu
     private int _lastMeta;
     private int _copies;
     private bool _wasHidden;
+    private int _endsPending;
+    private int _endsBegun;
 
     private enum CallKind
     {
         Put,
         PutWithoutVisibility,
+        PutWithoutDuration,
         Renew,
         Update,
         SetVisibility,
@@ -44,19 +47,38 @@ internal sealed class OrderedBackend(SimulatedCluster cluster, PresenceId id, Fu
         Call(CallKind.Put, remaining: count - 1);
     }
 
+    /// <summary>Makes more calls, after all earlier ones have returned.</summary>
+    public void Continue(int count)
+    {
+        Pending = count;
+        Call(prng.Pick(Mix), remaining: count - 1);
+    }
+
     private void Call(CallKind kind, int remaining)
     {
         var (node, waits, wasAnyPaused) = (anyNode(), prng.Chance(0.85), IsAnyPaused());
         var gap = TimeSpan.FromMilliseconds(prng.Pick<double>([0, 0, 0, 2, 20, 300]) * prng.NextDouble());
         var meta = Meta.TryParse($$"""{"v":{{++_lastMeta}}}""", out _)!;
         var (isInvisible, duration) = (prng.Chance(0.3), prng.Chance(0.2) ? ShortDuration : LongDuration);
+        var namesDuration = kind is not (CallKind.Update or CallKind.PutWithoutDuration);
+        if (kind == CallKind.PutWithoutDuration)
+            duration = ShortDuration;
         var call = new RecordedCall($"{node}: {kind} {meta} invisible={isInvisible} {duration}", cluster.Events.Elapsed, Returned: null)
         {
-            IsListed = kind == CallKind.Update ? null : kind is not (CallKind.End or CallKind.Remove) && duration == LongDuration,
-            Meta = kind is CallKind.Put or CallKind.PutWithoutVisibility or CallKind.Renew or CallKind.Update ? $"{meta}" : null,
-            IsInvisible = kind is CallKind.Put or CallKind.Renew or CallKind.SetVisibility ? isInvisible : null,
+            IsListed = !namesDuration ? null : kind is not (CallKind.End or CallKind.Remove) && duration == LongDuration,
+            Meta = kind is not (CallKind.SetVisibility or CallKind.End or CallKind.Remove) ? $"{meta}" : null,
+            IsInvisible = kind is CallKind.Put or CallKind.PutWithoutDuration or CallKind.Renew or CallKind.SetVisibility
+                ? isInvisible
+                : null,
             IsEnd = kind is CallKind.End or CallKind.Remove,
         };
+        var endsBefore = _endsBegun - _endsPending;
+        if (call.IsEnd)
+        {
+            _endsBegun++;
+            _endsPending++;
+        }
+
         _wasHidden |= call.IsInvisible == true;
         cluster.Trace.Write(node, $"{id.Key} calls {call.Description}");
 
@@ -66,7 +88,7 @@ internal sealed class OrderedBackend(SimulatedCluster cluster, PresenceId id, Fu
             CallKind.Update => new WriteOperation.Update(id, track.Ref, meta, Lease: duration),
             CallKind.SetVisibility => new WriteOperation.Renew(id, track.Ref, Meta: null, Lease: duration) { IsInvisible = isInvisible },
             CallKind.End => new WriteOperation.EndLease(id),
-            _ => track with { IsInvisible = call.IsInvisible },
+            _ => track with { IsInvisible = call.IsInvisible, KeepsDuration = !namesDuration },
         };
         if (kind == CallKind.Remove)
             node.Forwarding.RemoveOwner(id.Owner, disconnects: prng.Chance(0.5), _ => Return(TrackStatus.Untracked));
@@ -81,7 +103,18 @@ internal sealed class OrderedBackend(SimulatedCluster cluster, PresenceId id, Fu
             var hasMissed = status == TrackStatus.NotTracked && (wasAnyPaused || IsAnyPaused());
             var hasFailed = !call.IsEnd && (status == TrackStatus.Unanswered || hasMissed);
             var returned = call with { Returned = cluster.Events.Elapsed, HasFailed = hasFailed };
-            Record(kind, returned with { Description = $"{call.Description} {status}" }, status, node);
+            if (call.IsEnd)
+                _endsPending--;
+            Record(
+                kind,
+                returned with
+                {
+                    Description = $"{call.Description} {status}",
+                },
+                status,
+                node,
+                overlapsEnd: _endsBegun > endsBefore
+            );
             cluster.Trace.Write(node, $"{id.Key} returns {_calls[^1]}");
             Pending--;
             if (waits)
@@ -98,7 +131,7 @@ internal sealed class OrderedBackend(SimulatedCluster cluster, PresenceId id, Fu
     private bool IsAnyPaused() => cluster.Running.Any(node => node.IsPaused);
 
     // Besides the call, this records what it may leave in the parts that it does not write, within the limits in guarantees.md.
-    private void Record(CallKind kind, RecordedCall call, TrackStatus status, SimulatedNode node)
+    private void Record(CallKind kind, RecordedCall call, TrackStatus status, SimulatedNode node, bool overlapsEnd)
     {
         var allowed = new RecordedCall("allowed", call.Began, call.Returned) { HasFailed = true };
         var isNew = status == TrackStatus.Tracked;
@@ -110,6 +143,10 @@ internal sealed class OrderedBackend(SimulatedCluster cluster, PresenceId id, Fu
         if (mayKeepEndedCopy && kind == CallKind.PutWithoutVisibility && !isNew)
             _allowedAfterEnd.AddRange(_calls.Select(earlier => allowed with { IsInvisible = earlier.IsInvisible }));
 
+        // It also keeps that copy's duration, as it does if a concurrent end spares the renewed lease.
+        if (kind == CallKind.PutWithoutDuration && (overlapsEnd || mayKeepEndedCopy))
+            _allowedAfterEnd.AddRange(_calls.Select(earlier => allowed with { IsListed = earlier.IsListed }));
+
         // A new lease is visible, or inherits the invisibility of the ended one.
         if (kind == CallKind.PutWithoutVisibility && isNew)
         {
@@ -118,13 +155,16 @@ internal sealed class OrderedBackend(SimulatedCluster cluster, PresenceId id, Fu
         }
 
         // A renewal writes its meta only if it finds no lease. A stopping node also returns Tracked for a renewal that it passes on.
-        if (kind == CallKind.Renew && isNew && node.ShardOf(id.Topic).Core.Leases.Handover is not null)
+        var isPassedOn = isNew && node.ShardOf(id.Topic).Core.Leases.Handover is not null;
+        if (kind == CallKind.Renew && isPassedOn)
         {
             _calls.Add(allowed with { Meta = call.Meta });
             call = call with { Meta = null };
         }
 
+        // The receiver of a stopping node's new lease tracks it too, possibly before the first track has reached it.
         _copies += isNew ? 1 : 0;
+        _copies += isPassedOn ? 1 : 0;
         _calls.Add(
             call with
             {

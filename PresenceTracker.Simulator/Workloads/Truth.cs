@@ -7,6 +7,7 @@ internal sealed class Truth
     private readonly SortedDictionary<PresenceId, List<TruthEntry>> _byId = new(PresenceIdOrder.Instance);
     private readonly SortedDictionary<ulong, SortedDictionary<PresenceId, TruthEntry>> _current = [];
     private readonly SortedDictionary<string, uint> _highestAttempts = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _adoptedRefs = new(StringComparer.Ordinal);
     private bool _isStopped;
 
     /// <summary>Returns the entry of the node that issued the ref.</summary>
@@ -22,6 +23,9 @@ internal sealed class Truth
                 && entry.Presence.Node.IsSameProcess(presence.Node)
             )
         ?? Find(presence.Ref);
+
+    /// <summary>Whether a node has continued the ref from its copy, so that its first node's end of it is not the last word.</summary>
+    public bool WasAdopted(string @ref) => _adoptedRefs.Contains(@ref);
 
     /// <summary>Returns the node's own current presences.</summary>
     public IEnumerable<PresenceId> IdsOf(SimulatedNode node) => CurrentOf(node).Keys;
@@ -49,7 +53,20 @@ internal sealed class Truth
                 Add(node, tracked, keepsRef: operation is WriteOperation.TakeOver { Lease.Ref: not null }).IsInvisible =
                     RequestedInvisibility(operation, result) ?? false;
                 break;
-            case TrackStatus.Updated when operation is WriteOperation.Reclaim && RefOf(node, operation.Id) == result.Presence!.Ref:
+            case TrackStatus.Tracked when operation is WriteOperation.Adopt && result.Presence is { } adopted:
+                Add(node, adopted, keepsRef: true).IsInvisible = adopted.IsInvisible;
+                _adoptedRefs.Add(adopted.Ref);
+                break;
+            case TrackStatus.AlreadyTracked
+                when operation is WriteOperation.Track renewal
+                    && result.Presence is { } renewed
+                    && renewed.Ref == renewal.Ref
+                    && Find(renewed.Ref) is null:
+                // The renewal has taken the lease from a silent holder.
+                Add(node, renewed, keepsRef: false).IsInvisible = RequestedInvisibility(operation, result) ?? renewed.IsInvisible;
+                break;
+            case TrackStatus.Updated
+                when operation is WriteOperation.Reclaim or WriteOperation.Adopt && RefOf(node, operation.Id) == result.Presence!.Ref:
                 // Readers see the same presence, with another term.
                 var reclaimed = EntryOf(node, operation.Id)!;
                 var raised = reclaimed.Next = Add(node, result.Presence, keepsRef: true);
@@ -110,7 +127,7 @@ internal sealed class Truth
         operation switch
         {
             // The visibility can come from a later write than this one. LeaseOrderRule checks that.
-            WriteOperation.Reclaim or WriteOperation.TakeOver => result.Presence!.IsInvisible,
+            WriteOperation.Reclaim or WriteOperation.TakeOver or WriteOperation.Adopt => result.Presence!.IsInvisible,
             _ when result.Lease?.Stamps.Visibility > operation.NotAfter => null,
             WriteOperation.Track { Predecessor.Copy: var copy } track when result.Result.Status == TrackStatus.Tracked => track.IsInvisible
                 ?? (copy.IsInvisible && result.Lease!.Stamps.Visibility == copy.Stamps.Visibility),

@@ -32,6 +32,25 @@ public sealed class LeaseHttpTests : LeaseClusterTest
         }
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_put_without_a_duration_renews_a_lease_for_the_duration_that_it_has(bool throughAnotherServer)
+    {
+        var one = await StartServerAsync(seed: null);
+        var other = await StartServerAsync(one.Tracker);
+        await Time.RunAsync(one.PutAsync(Room, "ann", """{"n":1}""", "?lease=100s"));
+        await Time.AdvanceAsync(Seconds(10));
+
+        await Time.RunAsync((throughAnotherServer ? other : one).PutAsync(Room, "ann", """{"n":2}""", ""));
+        await Time.RunAsync(one.PutAsync(Room, "new", "{}", ""));
+
+        await Time.AdvanceAsync(Seconds(98));
+        Assert.Equal("""ann {"n":2}""", Assert.Single(other.Tracker.List(Room).Select(listed => $"{listed.Key} {listed.Meta}")));
+        await Time.AdvanceAsync(Seconds(4));
+        Assert.Empty(other.Tracker.List(Room));
+    }
+
     [Fact]
     public async Task An_absent_lease_returns_404_and_an_absent_key_200_while_a_link_is_broken()
     {

@@ -18,7 +18,7 @@ public sealed class LostServerTimeTests : VirtualNodesTest
     }
 
     [Fact]
-    public async Task The_connections_of_a_killed_process_end_within_11_s_and_its_actors_and_leases_3_s_sooner()
+    public async Task The_connections_of_a_killed_process_end_within_11_s_and_its_actors_3_s_sooner()
     {
         var (withoutGrace, withGrace) = await LoseNodeAsync((node, _) => InMemoryTransport.Of(node.Tracker).Shutdown());
 
@@ -27,7 +27,7 @@ public sealed class LostServerTimeTests : VirtualNodesTest
     }
 
     [Fact]
-    public async Task The_connections_of_a_lost_machine_end_within_12_s_and_its_actors_and_leases_3_s_sooner()
+    public async Task The_connections_of_a_lost_machine_end_within_12_s_and_its_actors_3_s_sooner()
     {
         var (withoutGrace, withGrace) = await LoseNodeAsync(
             (node, others) => Array.ForEach(others, other => InMemoryTransport.Of(node.Tracker).Partition(InMemoryTransport.Of(other)))
@@ -37,7 +37,7 @@ public sealed class LostServerTimeTests : VirtualNodesTest
         Assert.Equal(withGrace - Seconds(3), withoutGrace);
     }
 
-    /// <returns>The times until no other node lists the node's actor and lease, and its connection.</returns>
+    /// <returns>The times until no other node lists the node's actor, and its connection. Its lease must stay.</returns>
     private async Task<(TimeSpan WithoutGrace, TimeSpan WithGrace)> LoseNodeAsync(
         Action<PresenceNode, Tracker[]> lose,
         bool hasLease = true
@@ -54,7 +54,9 @@ public sealed class LostServerTimeTests : VirtualNodesTest
 
         lose(lost, others);
 
-        var withoutGrace = await Time.UntilAsync(() => !others.Any(other => other.IsOnline("actor") || other.IsOnline("lease")));
-        return (withoutGrace, withoutGrace + await Time.UntilAsync(() => !others.Any(other => other.IsOnline("connection"))));
+        var withoutGrace = await Time.UntilAsync(() => !others.Any(other => other.IsOnline("actor")));
+        var withGrace = withoutGrace + await Time.UntilAsync(() => !others.Any(other => other.IsOnline("connection")));
+        Assert.All(others, other => Assert.Equal(hasLease, other.IsOnline("lease")));
+        return (withoutGrace, withGrace);
     }
 }

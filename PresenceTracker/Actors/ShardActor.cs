@@ -1,4 +1,5 @@
 using PresenceTracker.Configuration;
+using PresenceTracker.Load;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Replication;
 using PresenceTracker.Reading;
@@ -22,6 +23,7 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
             Set = new PresenceSetOptions { ShardCount = settings.ShardCount, OperationLogBytesMax = settings.OperationLogBytesMax },
             FlushWindow = settings.FlushWindow,
         };
+        options = options with { EndedLeasesInPartitionMax = MemoryBudget.Fit(options.EndedLeasesInPartitionMax) };
         return settings.FixedFlushWindow is null ? options : options with { DeltasPerSecondMax = null };
     }
 

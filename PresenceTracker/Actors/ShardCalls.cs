@@ -37,6 +37,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         )
         {
             IsInvisible = request.IsInvisible,
+            KeepsDuration = request.Owner is Owner.LeaseOwner { KeepsDuration: true },
             LoginStamp = login?.Stamp ?? 0,
             Attempt = login?.Attempt ?? request.Attempt,
             Place = request.Place,

@@ -141,7 +141,7 @@ public sealed class PresenceTrackerOptions
     public TimeSpan? LeaveGrace { get; set; }
 
     /// <summary>
-    /// Whether a node that shuts down gracefully hands its leases over to another node, where they last until they expire. With false,
+    /// Whether this node's leases move to another node when it stops or crashes, where they last until they expire. With false,
     /// they end with the node, and it receives no leases from other nodes either, which suits a short-lived job. Default: true.
     /// </summary>
     /// <remarks>To list the server itself, use <see cref="Owners.Owner.UntilDisposed"/>, because a lease outlives it.</remarks>

@@ -278,8 +278,8 @@ internal static partial class NodeLog
     [LoggerMessage(
         1085,
         LogLevel.Warning,
-        "Failed to hand over up to {Count} leases, because no staying node confirmed them in time. Those that no node has received end "
-            + "with this node. To allow more time, raise presence.lease-handover-timeout."
+        "Failed to hand over up to {Count} leases, because no staying node confirmed them in time. The remaining nodes adopt them, as "
+            + "after a crash. To allow more time, raise presence.lease-handover-timeout."
     )]
     public static partial void LeaseHandoverFailed(this ILogger log, int count);
 

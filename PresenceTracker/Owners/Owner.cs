@@ -77,7 +77,7 @@ public abstract record Owner
 
     /// <summary>
     /// Creates a lease: an owner whose presence expires unless it is renewed. To renew it, track the presence again within
-    /// <paramref name="duration"/>, with the same lease name, on any node.
+    /// <paramref name="duration"/>, with the same lease name, on any node. It outlives a node that stops or crashes.
     /// </summary>
     /// <param name="duration">The lease duration, from 1 second to 24 hours.</param>
     /// <param name="name">Distinguishes several leases of the same key in one topic.</param>
@@ -160,10 +160,12 @@ public abstract record Owner
         public override string Id { get; } = Prefix + Name;
 
         /// <summary>
-        /// Whether this owner came from <c>Owner.Of</c>. If so, <c>Duration</c> is a placeholder, because a presence does not record its
-        /// lease duration.
+        /// Whether this owner came from <c>Owner.Of</c>. If so, <c>Duration</c> is a placeholder.
         /// </summary>
         public bool IsFromPresence { get; init; }
+
+        /// <summary>Whether the caller has named no duration, so that <c>Duration</c> applies only to a new lease.</summary>
+        public bool KeepsDuration { get; init; }
 
         /// <summary>Returns whether an owner id identifies a lease. Leases are the only owners that can move to another node.</summary>
         public static bool IsId(string ownerId) => ownerId.StartsWith(Prefix, StringComparison.Ordinal);

@@ -156,7 +156,11 @@ internal static class ChangesCodec
             LoginStamp = (ulong)entry.LoginStamp,
         };
         if (entry.Term > 0)
+        {
             encoded.Stamps = LeaseFields.Encode(entry.Stamps);
+            encoded.Timing = LeaseFields.EncodeTiming(entry);
+        }
+
         if (entry.Attempt is { Client: not 0 } attempt) // Identifies the connection of a client that has an ID.
         {
             var bytes = new byte[ClientAttempt.Bytes];
@@ -229,6 +233,7 @@ internal static class ChangesCodec
         if (loginStamp > long.MaxValue || ((loginStamp > 0 || attempt.Client != 0) && term > 0))
             throw new WireFormatException("a login stamp is out of range, or belongs to a lease");
 
+        var (timing, durationStamp) = term > 0 ? LeaseFields.DecodeTiming(new(fields.Bytes(Schema.Entry.TimingFieldNumber))) : default;
         dot = Step(dot, step, to, "the dot of an entry");
         since ??= 0;
         return new Presence(
@@ -248,7 +253,8 @@ internal static class ChangesCodec
             LoginStamp = (long)loginStamp,
             Attempt = attempt,
             Place = fields.Has(Schema.Entry.PlaceFieldNumber) ? DecodePlace(fields.Bytes(Schema.Entry.PlaceFieldNumber), term) : default,
-            Stamps = LeaseFields.DecodeStamps(fields.Bytes(Schema.Entry.StampsFieldNumber)),
+            Stamps = LeaseFields.DecodeStamps(fields.Bytes(Schema.Entry.StampsFieldNumber), durationStamp),
+            Timing = timing,
         };
     }
 

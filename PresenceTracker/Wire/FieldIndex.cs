@@ -12,7 +12,7 @@ namespace PresenceTracker.Wire;
 internal readonly ref struct FieldIndex
 {
     // Higher field numbers are skipped as unknown. Raise this before you read such a field.
-    private const int FieldMax = 15;
+    private const int FieldMax = 16;
 
     /// <summary>Decodes a message from its fields.</summary>
     public delegate T Decoder<out T>(in FieldIndex fields);
@@ -21,7 +21,7 @@ internal readonly ref struct FieldIndex
     public delegate T Decoder<in TContext, out T>(in FieldIndex fields, TContext context);
 
     private readonly ReadOnlySpan<byte> _message;
-    private readonly InlineArray16<Slot> _slots;
+    private readonly Slots _slots;
 
     /// <exception cref="WireFormatException">The bytes are not a valid Protobuf message.</exception>
     public FieldIndex(ReadOnlySpan<byte> message)
@@ -143,4 +143,10 @@ internal readonly ref struct FieldIndex
 
     /// <summary>How often a field occurs, and its last occurrence: a number, or the length of bytes that end at an offset.</summary>
     private readonly record struct Slot(int Count, WireType Type, ulong Value, int End);
+
+    [InlineArray(FieldMax + 1)]
+    private struct Slots
+    {
+        private Slot _first;
+    }
 }

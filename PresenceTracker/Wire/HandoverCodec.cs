@@ -62,6 +62,7 @@ internal static class HandoverCodec
             IsInvisible = lease.IsInvisible,
             Ref = lease.Ref ?? "",
             Stamps = LeaseFields.Encode(lease.Stamps),
+            DurationStamp = (ulong)lease.Stamps.Duration.Ticks,
         };
 
     private static Offer DecodeOffer(in FieldIndex fields) =>
@@ -86,7 +87,10 @@ internal static class HandoverCodec
                 fields.Number(Schema.OfferedLease.LeaveGraceMsFieldNumber, 0, LeaveGraceMsMax, "a leave grace in ms")
             ),
             Since = (long)Math.Min(fields.Number(Schema.OfferedLease.SinceFieldNumber), uint.MaxValue),
-            Stamps = LeaseFields.DecodeStamps(fields.Bytes(Schema.OfferedLease.StampsFieldNumber)),
+            Stamps = LeaseFields.DecodeStamps(
+                fields.Bytes(Schema.OfferedLease.StampsFieldNumber),
+                LeaseFields.OptionalStamp(fields, Schema.OfferedLease.DurationStampFieldNumber)
+            ),
             IsInvisible = fields.Flag(Schema.OfferedLease.IsInvisibleFieldNumber),
             Ref = fields.Text(Schema.OfferedLease.RefFieldNumber, WireLimits.RefBytesMax, "a ref") is { Length: > 0 } kept ? kept : null,
         };

@@ -122,6 +122,7 @@ internal static class LeaseCodec
         // Round up, so that the lease is never shorter than requested.
         var duration = (uint)Math.Ceiling(renewal.Duration.TotalMilliseconds);
         (encoded.InvisibleDurationMs, encoded.DurationMs) = renewal.IsInvisible == true ? (duration, 0u) : (0u, duration);
+        encoded.KeepsDuration = renewal.KeepsDuration;
         encoded.MakeVisible = renewal.IsInvisible == false;
         encoded.Since = (uint)Math.Clamp(renewal.Since, 0, uint.MaxValue);
         if (renewal.Meta is { } meta)
@@ -173,6 +174,7 @@ internal static class LeaseCodec
             {
                 Until = LeaseFields.OptionalStamp(fields, Schema.LeaseCall.RenewUntilFieldNumber),
                 IsInvisible = isInvisible || fields.Flag(Schema.LeaseCall.MakeVisibleFieldNumber) ? isInvisible : null,
+                KeepsDuration = fields.Flag(Schema.LeaseCall.KeepsDurationFieldNumber),
                 Since = (long)Math.Min(fields.Number(Schema.LeaseCall.SinceFieldNumber), uint.MaxValue),
             };
         return call with { NotAfter = LeaseFields.OptionalStamp(fields, Schema.LeaseCall.NotAfterFieldNumber) };

@@ -33,7 +33,7 @@ internal static class QueryParameters
     {
         CheckNotEmpty(owner, "owner");
         if (lease is null)
-            return Owner.Lease(DefaultLease, owner ?? DefaultOwner);
+            return (Owner.LeaseOwner)Owner.Lease(DefaultLease, owner ?? DefaultOwner) with { KeepsDuration = true };
 
         try
         {

@@ -186,6 +186,7 @@ internal static class WireGen
         {
             Until = until,
             IsInvisible = isInvisible,
+            KeepsDuration = duration % 2 == 0,
             Since = joinTime,
         };
 
@@ -628,6 +629,7 @@ internal static class WireGen
                     SinceUnixSeconds = entry.Lease.Grace,
                     IsInvisible = dot % 3 == 0,
                     Stamps = StampsOf(dot),
+                    Timing = new(TimeSpan.FromMilliseconds((long)(dot % int.MaxValue)), OutlivesNode: dot % 2 == 0, ClockOf(dot)),
                     LoginStamp = dot % 2 == 0 && entry.Lease.Term == 0 ? entry.Lease.Grace : 0,
                     Attempt = dot % 5 < 2 && entry.Lease.Term == 0 ? new(dot, Endpoint: 1, Number: 2, uint.MaxValue) : default,
                 }
@@ -674,5 +676,5 @@ internal static class WireGen
     private static LeaseStamps StampsOf(ulong number) =>
         number % 3 == 0 ? default
         : number % 3 == 1 ? LeaseStamps.All(ClockOf(number))
-        : new LeaseStamps(ClockOf(number), ClockOf(number / 2), ClockOf(number / 3));
+        : new LeaseStamps(ClockOf(number), ClockOf(number / 2), ClockOf(number / 3), ClockOf(number / 4));
 }

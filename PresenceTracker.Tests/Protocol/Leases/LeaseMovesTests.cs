@@ -97,15 +97,26 @@ public sealed class LeaseMovesTests
     }
 
     [Fact]
-    public void Returning_node_yields_to_the_node_that_took_over_its_lease()
+    public void Returning_node_yields_to_an_adopter_that_has_a_later_renewal()
     {
         TrackOnAAndIsolateIt();
-        C.Renew(status => Assert.Equal(TrackStatus.Tracked, status));
+        C.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
         _cluster.Run(ReplicationTime);
-        Assert.Equal(2, Assert.Single(B.Listed).Term);
+        var adopted = Assert.Single(B.Listed);
+        Assert.Equal(2, adopted.Term);
         Heal();
 
-        Assert.Equal((C.Id, 2), OnlyHolder());
+        Assert.Equal(adopted.Node, OnlyHolder().Node);
+    }
+
+    [Fact]
+    public void Returning_node_reclaims_a_lease_that_was_only_adopted_and_nobody_sees_an_event()
+    {
+        TrackOnAAndIsolateIt();
+        Heal();
+
+        Assert.Equal((A.Id, 3), OnlyHolder());
+        Assert.All(_cluster.Nodes, node => Assert.Empty(node.Events));
     }
 
     [Fact]
@@ -168,7 +179,7 @@ public sealed class LeaseMovesTests
     {
         const int SecondsLeft = 8;
         TrackOnAAndIsolateIt();
-        C.Renew(status => Assert.Equal(TrackStatus.Tracked, status));
+        C.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
         _cluster.Run(LeaseCluster.Duration / 2);
         A.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
         _cluster.Run((LeaseCluster.Duration / 2) - (SecondsLeft * Second));
@@ -183,18 +194,18 @@ public sealed class LeaseMovesTests
     }
 
     [Theory]
-    [InlineData(true, TrackStatus.Untracked)]
-    [InlineData(false, TrackStatus.NotTracked)]
-    public void Lease_ended_while_its_holder_was_down_does_not_return_with_the_holder(bool isTakenOver, TrackStatus expected)
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Lease_ended_while_its_holder_was_down_does_not_return_with_the_holder(bool isRenewed)
     {
         TrackOnAAndIsolateIt();
-        if (isTakenOver)
+        if (isRenewed)
         {
             B.Renew();
             _cluster.Run(ReplicationTime);
         }
 
-        C.End(status => Assert.Equal(expected, status));
+        C.End(status => Assert.Equal(TrackStatus.Untracked, status));
         _cluster.Run(ReplicationTime);
         Heal();
 
@@ -246,7 +257,7 @@ public sealed class LeaseMovesTests
         C.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
         _cluster.Run(ReplicationTime);
         A.Pause();
-        C.Renew(status => Assert.Equal(TrackStatus.Tracked, status));
+        C.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
         _cluster.RunUntil(() => C.UpCount == 1, "the other nodes mark the holder as down");
         C.End();
         _cluster.Run(2 * Second);
@@ -295,7 +306,7 @@ public sealed class LeaseMovesTests
     {
         TrackOnA();
         _cluster.Isolate(A);
-        _cluster.RunUntil(() => B.Listed.Count + C.Listed.Count == 0, "the other nodes mark the holder as down");
+        _cluster.RunUntil(() => B.Listed.Concat(C.Listed).All(lease => lease.Node != A.Id), "another node adopts the lease");
     }
 
     private void Heal()

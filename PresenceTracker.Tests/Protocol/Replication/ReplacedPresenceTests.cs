@@ -46,15 +46,15 @@ public sealed class ReplacedPresenceTests
     }
 
     [Theory]
-    [InlineData(false, 2_000)]
-    [InlineData(true, 250)]
-    public void Replaced_presence_leaves_after_a_short_wait_if_no_successor_arrives(bool isLease, int milliseconds)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Replaced_presence_leaves_after_a_short_wait_if_no_successor_arrives(bool isLease)
     {
         var before = isLease ? Lease(PeerReplica, term: 1) : Connection(PeerReplica);
         Join(before);
 
         Assert.Empty(End(before, RemovalCause.Replaced));
-        Assert.Empty(Diffs(_core.Advance(TimeSpan.FromMilliseconds(milliseconds - 1))));
+        Assert.Empty(Diffs(_core.Advance(TimeSpan.FromMilliseconds(1_999))));
         Assert.Equal([(before, LeaveReason.Replaced)], Diffs(_core.Advance(TimeSpan.FromMilliseconds(1))).SelectMany(diff => diff.Leaves));
     }
 

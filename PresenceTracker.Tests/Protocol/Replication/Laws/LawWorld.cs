@@ -8,11 +8,11 @@ namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 internal sealed class LawWorld
 {
     public const int Shard = 0;
-    public const int EntryBytes = 93;
+    public const int EntryBytes = 125;
     public const int RemovalBytes = 26;
 
-    /// <summary>As long as the term and the stamps of a lease, so that all entries have the same size.</summary>
-    public const string Padding = "----------------------------";
+    /// <summary>As long as the term, the stamps and the timing of a lease, so that all entries have the same size.</summary>
+    public const string Padding = "------------------------------------------------------------";
 
     private const string OwnerWithGrace = "g1" + Padding;
     private const string Lease = "l1";

@@ -1,0 +1,193 @@
+using PresenceTracker.Protocol.Membership;
+using PresenceTracker.Protocol.Node;
+
+namespace PresenceTracker.Protocol.Replication;
+
+/// <summary>The lease of a lost node.</summary>
+/// <param name="ExpiresAt">The latest time at which its holder would have ended it.</param>
+internal sealed record Orphan(Presence Copy, MonotonicTime ExpiresAt)
+{
+    /// <summary>Whether a copy that lacks one of its writes has already taken its place.</summary>
+    public bool IsReplaced { get; init; }
+}
+
+/// <summary>
+/// Decides which survivor adopts a lost node's leases in this shard, and when. Every node keeps these <em>orphans</em> listed until
+/// another copy takes their place. <see cref="ActingNode"/> ranks the survivors. The first adopts at once, and each further one adopts
+/// what is left after a delay, because the others may lack a lease, or be lost too.
+/// </summary>
+/// <remarks>
+/// This is the failover of Chubby (Burrows, 2006, section 2.9), whose new master extends each lease to the most that the old one may have
+/// granted. Deviation: there is no election, so two nodes can adopt a lease, or its holder can return. Terms and stamps resolve that.
+/// </remarks>
+internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClock clock, TokenSource tokens)
+{
+    /// <summary>For how long an orphan stays listed if no node adopts it.</summary>
+    public static readonly TimeSpan HoldMax = TimeSpan.FromSeconds(60);
+
+    private const uint FirstReleaseThatAdopts = 15;
+    private const int RankMax = 3;
+    private const int BatchMax = 1_000;
+
+    // Longer than the nodes differ in noticing a loss.
+    private static readonly TimeSpan DelayPerRank = TimeSpan.FromSeconds(3);
+
+    // The peers that adopt, and the nodes that are lost, by process id.
+    private readonly SortedDictionary<ulong, NodeId> _adopters = [];
+    private readonly SortedDictionary<ulong, Loss> _losses = [];
+    private readonly List<Orphan> _replaced = [];
+    private (MonotonicTime Due, ulong Token)? _timer;
+
+    /// <summary>False once this node has opted out or is stopping.</summary>
+    public bool Adopts { get; set; } = true;
+
+    /// <summary>The time of the input that the shard is handling.</summary>
+    public MonotonicTime Now { get; set; }
+
+    /// <summary>Call it before the node's presences are hidden.</summary>
+    public void OnMembershipChanged(MembershipEffect effect)
+    {
+        switch (effect)
+        {
+            case MembershipEffect.NodeLive(var record):
+                OnLive(record);
+                break;
+            case MembershipEffect.NodeRenamed(_, var record):
+                OnLive(record);
+                break;
+            case MembershipEffect.NodeDown(var node):
+                OnLost(node);
+                break;
+            case MembershipEffect.NodeWithdrew(var node):
+                OnLost(node);
+                break;
+            case MembershipEffect.NodeRemoved(var node, _):
+                OnLost(node);
+                break;
+        }
+    }
+
+    /// <returns>Until when a lost node's presence stays listed as an orphan; null if it is none.</returns>
+    public MonotonicTime? TryHold(Presence presence)
+    {
+        if (!presence.Timing.OutlivesNode || !_losses.TryGetValue(ProcessOf(presence.Node), out var loss) || loss.Candidates.Count == 0)
+            return null;
+
+        var expiresAt = loss.At + presence.Timing.RemainingAt(loss.Stamp);
+        var hasEnded = expiresAt <= Now || ends.After(presence.Id, presence.Stamps.Renewal, Now) is not null;
+        var hasSuccessor = set.Listing.WithId(presence.Id).Any(copy => copy.IsNewerThan(presence) && HasAllWrites(copy, presence));
+        if (hasEnded || hasSuccessor)
+            return null;
+
+        loss.Orphans.Enqueue(new Orphan(presence, expiresAt));
+        return MonotonicTime.Min(expiresAt + DelayPerRank, Now + HoldMax);
+    }
+
+    /// <summary>Another copy takes an orphan's place. If that lacks a write which only this node has received, this node adds it.</summary>
+    public void OnReplaced(Presence orphan, Presence successor)
+    {
+        if (!HasAllWrites(successor, orphan))
+            _replaced.Add(new Orphan(orphan, Now + orphan.Timing.RemainingAt(clock.Next())) { IsReplaced = true });
+        if (_losses.TryGetValue(ProcessOf(orphan.Node), out var loss))
+            loss.ProgressAt = Now;
+    }
+
+    /// <summary>Sets the timer for the next adoptions. Call it after each batch.</summary>
+    public void BatchCompleted(List<ReplicationEffect> effects)
+    {
+        if (_losses.Count == 0 && _replaced.Count == 0)
+            return;
+
+        // A large replica is hidden in several batches.
+        if (!set.Replicas.HasVisibilityChanges)
+        {
+            foreach (var (process, _) in _losses.Where(loss => loss.Value.Orphans.Count == 0).ToList())
+                _losses.Remove(process);
+        }
+
+        var pending = _losses.Values.Where(loss => loss.Orphans.Count > 0);
+        var next = _replaced.Count > 0 ? Now : pending.Min(loss => (MonotonicTime?)DueOf(loss));
+        if (next is not { } due || _timer?.Due <= due)
+            return;
+
+        _timer = (due, tokens.Next());
+        effects.Add(new ReplicationEffect.ScheduleTimer(new ReplicationTimer.AdoptionDue(_timer.Value.Token), due - Now));
+    }
+
+    public void TimerFired(ulong token, List<ReplicationEffect> effects)
+    {
+        if (token != _timer?.Token)
+            return;
+
+        _timer = null;
+        List<Orphan> due = [.. _replaced];
+        _replaced.Clear();
+        foreach (var loss in _losses.Values.Where(loss => DueOf(loss) <= Now))
+        {
+            loss.HasBegun = true;
+            while (due.Count < BatchMax && loss.Orphans.TryDequeue(out var orphan))
+            {
+                if (set.Listing.OrphanOf(orphan.Copy.Id) is not null)
+                    due.Add(orphan);
+            }
+        }
+
+        if (due.Count > 0 && Adopts)
+            effects.Add(new ReplicationEffect.AdoptLeases([.. due]));
+        BatchCompleted(effects);
+    }
+
+    private static bool HasAllWrites(Presence copy, Presence orphan) => copy.Stamps.Covers(orphan.Stamps.Adopted);
+
+    private static ulong ProcessOf(NodeId node) => node.Incarnation.ProcessId;
+
+    private void OnLive(NodeRecord record)
+    {
+        if (record is { HandsLeasesOver: true, HasWithdrawn: false, Release: >= FirstReleaseThatAdopts })
+            _adopters[ProcessOf(record.Node)] = record.Node;
+        else
+            _adopters.Remove(ProcessOf(record.Node));
+    }
+
+    // A node that joins afterwards never receives the orphans, so it is no candidate.
+    private void OnLost(NodeId node)
+    {
+        if (_adopters.GetValueOrDefault(ProcessOf(node)) == node)
+            _adopters.Remove(ProcessOf(node));
+
+        List<NodeId> candidates = [.. _adopters.Values];
+        if (Adopts)
+            candidates.Add(set.Self.Node);
+        var orphans = _losses.GetValueOrDefault(ProcessOf(node))?.Orphans ?? [];
+        _losses[ProcessOf(node)] = new Loss($"{node.Address}/{set.Self.Shard}", candidates, orphans, Now, clock.Next());
+    }
+
+    // While other nodes are adopting, this one keeps waiting, but not until the orphans leave.
+    private MonotonicTime DueOf(Loss loss) =>
+        loss.HasBegun ? Now : MonotonicTime.Min(loss.ProgressAt + (RankOf(loss) * DelayPerRank), loss.At + (HoldMax / 2));
+
+    private int RankOf(Loss loss)
+    {
+        var self = set.Self.Node;
+        var remaining = loss.Candidates.FindAll(node => node == self || _adopters.ContainsKey(ProcessOf(node)));
+        for (var rank = 0; rank < RankMax; rank++)
+        {
+            if (ActingNode.Choose(remaining, loss.Subject) is not { } chosen || chosen == self)
+                return rank;
+            remaining.Remove(chosen);
+        }
+
+        return RankMax;
+    }
+
+    /// <param name="Subject">Spreads the shards of the lost node over the candidates.</param>
+    /// <param name="Stamp"><paramref name="At"/> on the lease clock.</param>
+    private sealed record Loss(string Subject, List<NodeId> Candidates, Queue<Orphan> Orphans, MonotonicTime At, LeaseStamp Stamp)
+    {
+        /// <summary>When another copy has last taken an orphan's place.</summary>
+        public MonotonicTime ProgressAt { get; set; } = At;
+
+        /// <summary>Whether this node's time to adopt has come.</summary>
+        public bool HasBegun { get; set; }
+    }
+}

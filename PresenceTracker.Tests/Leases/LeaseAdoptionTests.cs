@@ -1,0 +1,199 @@
+namespace PresenceTracker.Tests.Leases;
+
+/// <summary>Leases outlive a crash of their holder, because the other nodes adopt them.</summary>
+public sealed class LeaseAdoptionTests : LeaseClusterTest
+{
+    // The time in which a crash is detected.
+    private static readonly TimeSpan Detection = Seconds(12);
+
+    [Fact]
+    public async Task Leases_stay_listed_without_an_event_while_connections_leave()
+    {
+        var (a, b, holder) = await StartAsync();
+        var owner = Owner.Lease(TimeSpan.FromMinutes(10));
+        var leases = Enumerable
+            .Range(0, 50)
+            .Select(n => new TrackRequest(Room, $"{n}", owner, Metas.From(new { n })) { IsInvisible = n < 5 });
+        await Time.RunAsync(holder.TrackManyAsync([.. leases]));
+        await Time.RunAsync(holder.TrackAsync("lobby", "bob", Owner.Connection("tab")));
+        await Time.AdvanceAsync(Seconds(1));
+        var before = Describe(a);
+        var (onA, onB) = (await RecordAsync(a), await RecordAsync(b));
+
+        await KillAsync(holder);
+        await Time.AdvanceAsync(Seconds(90));
+
+        Assert.Equal(50, before.Count);
+        Assert.All(Nodes, node => Assert.Equal(before, Describe(node)));
+        Assert.All(Nodes, node => Assert.DoesNotContain(node.List(Room), presence => presence.Node == holder.Self));
+        Assert.All(Nodes, node => Assert.False(node.IsOnline("bob")));
+        Assert.Empty(onA.Concat(onB));
+    }
+
+    [Fact]
+    [Trait(Suite.Name, Suite.Slow)]
+    public async Task A_hundred_thousand_leases_stay_listed()
+    {
+        var (a, _, holder) = await StartAsync();
+        var leases = Enumerable.Range(0, 100_000).Select(n => new TrackRequest($"room:{n % 100}", $"{n}", LongLease, Meta.Empty));
+        await Time.RunAsync(holder.TrackManyAsync([.. leases]));
+        await Time.UntilAsync(() => Nodes.TrueForAll(node => CountOf(node) == 100_000));
+
+        await KillAsync(holder);
+        for (var second = 0; second < 90; second++)
+        {
+            await Time.AdvanceAsync(Seconds(1));
+            Assert.All(Nodes, node => Assert.Equal(100_000, CountOf(node)));
+        }
+
+        Assert.DoesNotContain(a.GetByOwner(LongLease.Id), presence => presence.Node == holder.Self);
+
+        static int CountOf(Tracker node) => node.Topics().Sum(topic => topic.MetaCount);
+    }
+
+    // The holder is still up after 0 s, and its lease is adopted after 20 s.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(20)]
+    public async Task A_renewal_after_the_crash_keeps_the_meta_and_the_invisibility(int secondsAfterCrash)
+    {
+        var (a, _, holder) = await StartAsync();
+        var hidden = new TrackRequest(Room, "ann", LongLease, Metas.From(new { level = 3 })) { IsInvisible = true };
+        await Time.RunAsync(holder.TrackManyAsync([hidden]));
+        await Time.AdvanceAsync(Seconds(1));
+
+        await KillAsync(holder);
+        await Time.AdvanceAsync(Seconds(secondsAfterCrash));
+        var renewed = await ResultAsync(a.TrackAsync(Room, "ann", LongLease));
+        await Time.AdvanceAsync(Seconds(30));
+
+        Assert.Equal(TrackStatus.AlreadyTracked, renewed.Status);
+        Assert.All(Nodes, node => Assert.Equal("""{"level":3}""", $"{Assert.Single(node.ListInvisible(Room)).Meta}"));
+        Assert.All(Nodes, node => Assert.False(node.IsOnline("ann")));
+    }
+
+    [Theory]
+    [InlineData(30, 25)]
+    [InlineData(360, 330)]
+    public async Task A_lease_counts_from_its_last_renewal_at_the_crashed_holder(int duration, int renewedAfter)
+    {
+        var (a, _, holder) = await StartAsync();
+        var owner = Owner.Lease(Seconds(duration));
+        await Time.RunAsync(holder.TrackAsync(Room, "ann", owner));
+        await Time.AdvanceAsync(Seconds(renewedAfter));
+        await Time.RunAsync(holder.TrackAsync(Room, "ann", owner));
+        await Time.AdvanceAsync(Seconds(1));
+
+        await KillAsync(holder);
+        await Time.AdvanceAsync(Seconds(duration - 2));
+        Assert.All(Nodes, node => Assert.True(node.IsOnline("ann")));
+
+        await Time.AdvanceAsync(Seconds(2) + Detection);
+        Assert.False(a.IsOnline("ann"));
+    }
+
+    [Fact]
+    public async Task A_long_lease_that_is_nearly_over_does_not_get_its_whole_duration_again()
+    {
+        var (a, _, holder) = await StartAsync();
+        await Time.RunAsync(holder.TrackAsync(Room, "ann", Owner.Lease(Seconds(400))));
+        await Time.AdvanceAsync(Seconds(390));
+
+        await KillAsync(holder);
+        await Time.AdvanceAsync(Seconds(9));
+        Assert.True(a.IsOnline("ann"));
+
+        await Time.AdvanceAsync(Seconds(303));
+        Assert.False(a.IsOnline("ann"));
+    }
+
+    [Fact]
+    public async Task Renewing_a_short_lease_at_its_holder_replicates_nothing()
+    {
+        var (a, _, holder) = await StartAsync();
+        var owner = Owner.Lease(Seconds(30));
+        await Time.RunAsync(holder.TrackAsync(Room, "ann", owner));
+        await Time.AdvanceAsync(Seconds(1));
+        var replicated = Assert.Single(a.List(Room));
+
+        for (var renewal = 0; renewal < 5; renewal++)
+        {
+            await Time.AdvanceAsync(Seconds(20));
+            await Time.RunAsync(holder.TrackAsync(Room, "ann", owner));
+        }
+
+        await Time.AdvanceAsync(Seconds(1));
+        Assert.Same(replicated, Assert.Single(a.List(Room)));
+    }
+
+    [Fact]
+    public async Task The_leases_of_a_node_that_has_opted_out_end_with_it()
+    {
+        var (a, _, _) = await StartAsync();
+        var job = StartNode(options =>
+        {
+            options.LeaseHandover = false;
+            options.Seeds.Add(a.Self.Address);
+        }).Tracker;
+        await Time.RunAsync(job.Ready);
+        await Time.RunAsync(job.TrackAsync(Room, "job", LongLease));
+        await Time.UntilAsync(() => a.IsOnline("job"));
+
+        await KillAsync(job);
+
+        Assert.InRange(await Time.UntilAsync(() => !a.IsOnline("job")), TimeSpan.Zero, Detection);
+    }
+
+    [Fact]
+    public async Task After_a_partition_each_lease_is_listed_once_and_the_ends_of_both_sides_hold()
+    {
+        var (a, b, holder) = await StartAsync();
+        foreach (var key in (string[])["kept", "updated", "ended here", "ended there"])
+            await Time.RunAsync(holder.TrackAsync(Room, key, LongLease));
+        await Time.RunAsync(holder.TrackAsync(Room, "expired", Owner.Lease(Seconds(20))));
+        await Time.AdvanceAsync(Seconds(1));
+        var isolated = InMemoryTransport.Of(holder);
+        InMemoryTransport[] others = [InMemoryTransport.Of(a), InMemoryTransport.Of(b)];
+
+        Array.ForEach(others, isolated.Partition);
+        await Time.AdvanceAsync(Seconds(20));
+        Assert.Equal(5, a.List(Room).MetaCount);
+        await Time.RunAsync(
+            Task.WhenAll(holder.UntrackAsync(Room, "ended here", LongLease), a.UntrackAsync(Room, "ended there", LongLease))
+        );
+        await Time.RunAsync(b.UpdateAsync(Room, "updated", LongLease, new { n = 1 }));
+        var onHolder = await RecordAsync(holder);
+        Array.ForEach(others, isolated.Heal);
+        await Time.UntilAsync(AreAllUp);
+        await Time.AdvanceAsync(Seconds(5));
+
+        string[] expected = ["kept {}", """updated {"n":1}"""];
+        Assert.All(Nodes, node => Assert.Equal(expected, node.List(Room).Select(one => $"{one.Key} {one.Meta}").Order()));
+        Assert.DoesNotContain(onHolder, change => change.Presence.Key is "kept" or "ended here" or "expired");
+    }
+
+    private static List<string> Describe(Tracker node) =>
+        [
+            .. node.List(Room)
+                .Concat(node.ListInvisible(Room))
+                .Select(one => $"{one.Key} {one.Ref} {one.Meta} {one.IsInvisible} {one.SinceUnixSeconds}")
+                .Order(),
+        ];
+
+    private async Task<ConcurrentQueue<PresenceEvent>> RecordAsync(Tracker node)
+    {
+        var subscription = DisposeAfterTest(await ResultAsync(node.SubscribeAsync(Room)));
+        ConcurrentQueue<PresenceEvent> events = [];
+        _ = ReadAsync();
+        return events;
+
+        async Task ReadAsync()
+        {
+            await foreach (var diff in subscription.Diffs())
+            {
+                foreach (var change in diff.Events)
+                    events.Enqueue(change);
+            }
+        }
+    }
+}
