@@ -96,8 +96,9 @@ public sealed class ForgottenBaseMethodTests : WebServerTest
 
         foreach (var query in (string[])["", "?presence_client=0123456789abcdef.1"])
             await DisposeAfterTest(await SignalRClient.ConnectAsync(new Uri(app.Url, $"/own{query}"))).CallAsync("Enter", "board");
+        await DisposeAfterTest(await SignalRClient.ConnectAsync(new Uri(app.Url, "/own"))).CallAsync("EnterAs", "board", "seat-1");
 
-        Assert.Equal(2, app.Tracker.List("room:board").KeyCount);
+        Assert.Equal(3, app.Tracker.List("room:board").KeyCount);
         await (await ConnectAsync(app, user: null)).AssertRejectedAsync(NeedsUser, "Join", Topic, "ann", null);
     }
 
@@ -140,6 +141,8 @@ public sealed class ForgottenBaseMethodTests : WebServerTest
     private sealed class OwnHub(HubRooms<Member> rooms) : Hub
     {
         public Task Enter(string room) => rooms.EnterAsync(Context, room, new());
+
+        public Task EnterAs(string room, string guestId) => rooms.EnterAsync(Context, room, new(), guestId);
     }
 
     private class AllowsAll : StandardPresenceAuthorizer
