@@ -56,11 +56,11 @@ public sealed class SafeDefaultsTests : WebServerTest
         }
 
         // This application has no API key, so its users can call the routes of backends.
-        foreach (var path in (string[])["/api/presences?key=banned:bob", $"/api/topics/{Tracker.BansTopic}/presences/banned:bob?owner=ban"])
-        {
-            var problem = await Problem.AssertAsync(await app.Http.DeleteAsync($"{path}&access_token={bob}"), HttpStatusCode.Forbidden);
-            Assert.Equal("ReservedName", (string?)problem["code"]);
-        }
+        using var byKey = await app.Http.DeleteAsync($"/api/presences?key=banned:bob&access_token={bob}");
+        Assert.Equal("""{"ended":0}""", await byKey.Content.ReadAsStringAsync());
+        var inTopic = $"/api/topics/{Tracker.BansTopic}/presences/banned:bob?owner=ban&access_token={bob}";
+        var problem = await Problem.AssertAsync(await app.Http.DeleteAsync(inTopic), HttpStatusCode.Forbidden);
+        Assert.Equal("ReservedName", (string?)problem["code"]);
 
         Assert.NotNull(app.Tracker.FindBan(Room, "bob"));
     }
