@@ -264,11 +264,6 @@ public sealed class LeaseCoreTests
         Assert.Empty(LeaseCore.Split([], options));
     }
 
-    private static LeaseCall EndAgain(PresenceId id, LeaseStamp at) => new LeaseCall.End(id) { NotAfter = at };
-
-    private static LeaseInput AnswerToResentEnd(ulong token, TrackStatus status, LeaseStamp clock) =>
-        new LeaseInput.MessageReceived(B, new LeaseMessage.LeaseAnswer(token, [new TrackResult(status, null)], clock));
-
     private static bool IsSameEffect(LeaseEffect expected, LeaseEffect seen) =>
         (expected, seen) switch
         {
@@ -292,12 +287,6 @@ public sealed class LeaseCoreTests
 
     private static LeaseInput RequestFrom(NodeId from, ulong token) =>
         new LeaseInput.MessageReceived(from, new LeaseMessage.LeaseRequest(token, Calls));
-
-    private LeaseMessage.LeaseRequest RequestSentTo(NodeId holder, ImmutableArray<LeaseCall> calls) =>
-        Request(Feed(new LeaseInput.Asked(9, holder, calls)));
-
-    private static LeaseMessage.LeaseRequest Request(List<LeaseEffect> effects) =>
-        (LeaseMessage.LeaseRequest)effects.OfType<LeaseEffect.SendMessage>().Single().Message;
 
     private List<LeaseEffect> Feed(LeaseInput input)
     {

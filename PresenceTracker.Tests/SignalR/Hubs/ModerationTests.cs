@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Time.Testing;
-using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.SignalR.Hubs;
 
