@@ -54,12 +54,9 @@ internal sealed class RoomStateSerializer<TState>(Tracker tracker, RoomLog log)
     private static Meta CheckSize(Meta json) =>
         json.Utf8.Length <= RoomValue.StateBytesMax
             ? json
-            : throw new LimitExceededException(
-                "room state",
-                $"{json.Utf8.Length} bytes",
-                $"at most {RoomValue.StateBytesMax} bytes",
-                "none, keep less in the state"
-            );
+            : throw Refusal
+                .Invalid($"Invalid room state: {json.Utf8.Length} bytes. Expected at most {RoomValue.StateBytesMax} bytes of JSON.")
+                .ToException();
 
     /// <summary>Returns <paramref name="after"/> with the stored form of each property that the function has not changed or seen.</summary>
     private static Meta KeepUnchanged(Meta stored, Meta before, Meta after)
