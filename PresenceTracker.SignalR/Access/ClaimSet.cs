@@ -10,6 +10,8 @@ internal sealed class ClaimSet(ClaimsPrincipal? user) : IEquatable<ClaimSet>
     // Not stored, because most snapshots are never compared.
     private IEnumerable<(string Type, string Value)> Pairs => _claims.Select(claim => (claim.Type, claim.Value));
 
+    public bool Contains(Claim claim) => Pairs.Contains((claim.Type, claim.Value));
+
     public bool Contains(ClaimSet other) => Pairs.ToHashSet().IsSupersetOf(other.Pairs);
 
     public bool Equals(ClaimSet? other) => other is not null && Pairs.ToHashSet().SetEquals(other.Pairs);

@@ -8,6 +8,9 @@ namespace PresenceTracker.SignalR.Access;
 /// <param name="Origin">The origin of the page that signed in; null unless the browser confirmed that it is the application's.</param>
 internal sealed record CookieSignIn(string Id, ClaimsPrincipal User, DateTimeOffset? ExpiresAt, string? Origin)
 {
+    /// <summary>The claims of the cookie, before middleware could add any to its user.</summary>
+    public ClaimSet Claims { get; } = new(User);
+
     /// <summary>Rises when the user signs in again in that browser and loses a claim, which outdates the earlier cookies.</summary>
     public int Version { get; init; }
 

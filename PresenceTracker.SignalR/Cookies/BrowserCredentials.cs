@@ -25,6 +25,9 @@ internal static class BrowserCredentials
         return context.Connection.ClientCertificate is not null || context.User.Identities.Any(IsFromHttpAuthentication);
     }
 
+    public static bool IsFromHttpOrCertificate(ClaimsIdentity identity) =>
+        IsFromHttpAuthentication(identity) || identity.AuthenticationType == "Certificate";
+
     /// <summary>Calls the function with a copy of the request that has none of them, no body, and a service scope of its own.</summary>
     public static async Task<T> AskWithoutAsync<T>(HttpContext original, Func<HttpContext, Task<T>> ask)
     {

@@ -137,7 +137,7 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
         if (!RevocableCookie.IsPossibleWith(handler))
             return signIn;
 
-        var claims = new ClaimSet(ticket.Principal);
+        var claims = signIn.Claims;
         var issuedAt = ticket.Properties.IssuedUtc;
         return signIn with
         {

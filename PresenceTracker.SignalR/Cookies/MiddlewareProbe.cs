@@ -32,8 +32,13 @@ internal sealed class MiddlewareProbe : IStartupFilter
         if (context.Features.Get<IHttpWebSocketFeature>() is not { IsWebSocketRequest: true })
             return false;
 
-        var acceptsAnyOrigin = await AcceptsWebSocketAsync(context, UnlistedOrigin).ConfigureAwait(false);
-        return !acceptsAnyOrigin && await AcceptsWebSocketAsync(context, context.Request.Headers.Origin.ToString()).ConfigureAwait(false);
+        // Any other failure, such as a rate limit, does not show that the middleware has a list.
+        var unlisted = await SendHandshakeAsync(context, UnlistedOrigin).ConfigureAwait(false);
+        if (unlisted.IsAccepted || unlisted.Status != StatusCodes.Status403Forbidden)
+            return false;
+
+        var own = await SendHandshakeAsync(context, context.Request.Headers.Origin.ToString()).ConfigureAwait(false);
+        return own.IsAccepted;
     }
 
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => app => next(app.Use(NoteArrival));
@@ -46,8 +51,8 @@ internal sealed class MiddlewareProbe : IStartupFilter
             return pipeline(context);
         };
 
-    private static Task<bool> AcceptsWebSocketAsync(HttpContext context, string origin) =>
-        BrowserCredentials.AskWithoutAsync(context, handshake =>
+    private static Task<(bool IsAccepted, int Status)> SendHandshakeAsync(HttpContext context, string origin) =>
+        BrowserCredentials.AskWithoutAsync(context, async handshake =>
         {
             // The original can be an HTTP/2 request, which has none of these.
             var headers = handshake.Request.Headers;
@@ -58,7 +63,8 @@ internal sealed class MiddlewareProbe : IStartupFilter
             headers.SecWebSocketKey = Convert.ToBase64String(new byte[16]);
             headers.Origin = origin;
             handshake.Features.Set<IHttpUpgradeFeature>(new UnusedUpgrade());
-            return ReachesEndpointAsync(handshake, context);
+            var isAccepted = await ReachesEndpointAsync(handshake, context).ConfigureAwait(false);
+            return (IsAccepted: isAccepted, Status: handshake.Response.StatusCode);
         });
 
     private static async Task<bool> ReachesEndpointAsync(HttpContext probe, HttpContext original)

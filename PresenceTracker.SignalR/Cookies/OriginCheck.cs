@@ -78,10 +78,25 @@ internal sealed partial class OriginCheck(
         if (!token.Succeeded)
             return false;
 
-        var isWholeUser = token.Principal.Identities.Count() >= user.Identities.Count();
-        if (isWholeUser && CookieSignIn.Of(context) is null && HaveSameNames(token.Principal, user))
+        var options = context.RequestServices.GetRequiredService<IOptions<PresenceHubOptions>>().Value;
+        var (tokenId, userId) = (options.UserIdOf(token.Principal), options.UserIdOf(user));
+        var (tokenClaims, userClaims) = (new ClaimSet(token.Principal), new ClaimSet(user));
+        var signIn = CookieSignIn.Of(context);
+        var hasOnlyToken = signIn is null && token.Principal.Identities.Count() >= user.Identities.Count();
+
+        // Two missing IDs do not show that the user is the same.
+        var hasSameNames = tokenId == userId && token.Principal.Identity?.Name == user.Identity?.Name;
+        var isSameUser = userId is null ? tokenClaims.Equals(userClaims) : hasSameNames;
+        if (hasOnlyToken && isSameUser)
             return true;
         if (!isAuthorized || !mayReplaceUser)
+            return false;
+
+        // A scheme that prefers a token in a cookie falls back to the page's token in the copy.
+        var isFromOtherToken = hasOnlyToken && tokenId != userId && !userClaims.Contains(tokenClaims);
+
+        // A client must not shed a restriction that middleware has added, by sending some cookie and a foreign origin.
+        if (!isFromOtherToken && !user.Identities.All(IsFromCredentials))
             return false;
 
         // The page can have the token of another user than the browser's, or one with fewer rights.
@@ -90,12 +105,10 @@ internal sealed partial class OriginCheck(
         context.Features.Set<CookieSignIn>(null);
         return true;
 
-        // A scheme that prefers a token in a cookie falls back to the page's token in the copy.
-        bool HaveSameNames(ClaimsPrincipal one, ClaimsPrincipal other)
-        {
-            var options = context.RequestServices.GetRequiredService<IOptions<PresenceHubOptions>>().Value;
-            return options.UserIdOf(one) == options.UserIdOf(other) && one.Identity?.Name == other.Identity?.Name;
-        }
+        bool IsFromCredentials(ClaimsIdentity identity) =>
+            BrowserCredentials.IsFromHttpOrCertificate(identity) || (identity.Claims.Any() && identity.Claims.All(IsInTokenOrCookie));
+
+        bool IsInTokenOrCookie(Claim claim) => tokenClaims.Contains(claim) || signIn?.Claims.Contains(claim) == true;
     }
 
     private async ValueTask<bool> CheckAsync(HttpContext context, bool mayReplaceUser)

@@ -27,9 +27,16 @@ internal static class RequestOrigin
     /// <summary>Whether the browser reports that the page is of another origin. That outweighs any comparison of ours.</summary>
     public static bool IsDenied(HttpRequest request) => request.Headers["Sec-Fetch-Site"] is ["cross-site" or "same-site"];
 
-    /// <summary>Whether no web page can have the origin. A page has an HTTP origin or, if it is sandboxed or a file, <c>null</c>.</summary>
-    public static bool IsOfNativeApp(string origin) =>
-        origin.Split("://") is [var scheme, _] && scheme.ToUpperInvariant() is not ("HTTP" or "HTTPS");
+    /// <summary>Whether nothing in a browser can have the origin: a site, a sandbox (<c>null</c>), a local file or an extension.</summary>
+    public static bool IsOfNativeApp(string origin)
+    {
+        if (origin.ToUpperInvariant().Split("://") is not [var scheme, _])
+            return false;
+
+        var isPage = scheme is "HTTP" or "HTTPS" or "FILE";
+        var isExtension = scheme.EndsWith("-EXTENSION", StringComparison.Ordinal);
+        return !isPage && !isExtension;
+    }
 
     /// <summary>Whether a proxy explains the difference: it terminates TLS without saying so, or has moved the host to a header.</summary>
     public static bool IsForwarded(string origin, HttpRequest request)

@@ -48,7 +48,7 @@ internal sealed class SignInCookie(HttpContext context, CookieAuthenticationOpti
         var signOuts = previous is null ? null : SignOuts.Find(context.RequestServices);
         var kept = signOuts?.HasEnded(previous!.Id) == false && IsSameUser(previous.User, user) ? previous : null;
         var origin = RequestOrigin.HiddenByProxy(context.Request) ?? previous?.Origin;
-        var losesClaims = kept is not null && !new ClaimSet(user).Contains(new(kept.User));
+        var losesClaims = kept is not null && !new ClaimSet(user).Contains(kept.Claims);
         var version = (kept?.Version ?? 0) + (losesClaims ? 1 : 0);
         Write(new(kept?.Id ?? RandomNumberGenerator.GetHexString(32), user, ExpiresAt: null, origin) { Version = version }, properties);
         await issue().ConfigureAwait(false);

@@ -195,6 +195,16 @@ public sealed class CookieOriginTests : BrowserTestBase
         var tab = await ConnectAsync(app, $"/hubs/presence?access_token={ofEve}", $"jwt={token}", origin: Other);
         Assert.Equal("eve", await tab.InvokeAsync<string>("GetPresenceUserId").InTime());
 
+        var (annWithoutId, eveWithoutId) = (TokenWithoutId("ann"), TokenWithoutId("eve"));
+        Assert.True(await IsRejectedAsync(app, $"{Negotiate}?access_token={eveWithoutId}", $"jwt={annWithoutId}", ("Origin", Other)));
+        Assert.False(await IsRejectedAsync(app, $"{Negotiate}?access_token={eveWithoutId}", "theme=dark", ("Origin", Other)));
+
+        string TokenWithoutId(string login) =>
+            new JsonWebTokenHandler().CreateToken(
+                $$"""{"login":"{{login}}"}""",
+                new SigningCredentials(key, SecurityAlgorithms.HmacSha256)
+            );
+
         static Task ReadTokenAsync(MessageReceivedContext context)
         {
             context.Token = context.Request.Cookies["jwt"] ?? context.Request.Query["access_token"];
@@ -210,9 +220,9 @@ public sealed class CookieOriginTests : BrowserTestBase
 
         foreach (var request in Requests)
         {
-            foreach (var origin in (string[])[Other, "null"])
+            foreach (var origin in (string[])[Other, "null", "file://", "chrome-extension://abc", "moz-extension://abc"])
                 Assert.True(await IsRejectedAsync(app, request, cookie: null, basic, ("Origin", origin)), $"{request} from {origin}");
-            foreach (var origin in (string[])[$"http://{app.Url.Host}", "capacitor://localhost", "file://"])
+            foreach (var origin in (string[])[$"http://{app.Url.Host}", "capacitor://localhost", "app://-"])
                 Assert.False(await IsRejectedAsync(app, request, cookie: null, basic, ("Origin", origin)), $"{request} from {origin}");
             Assert.False(await IsRejectedAsync(app, request, cookie: null, basic), request);
         }
@@ -319,6 +329,62 @@ public sealed class CookieOriginTests : BrowserTestBase
 
         static AuthorizationPolicyBuilder AcceptBoth(AuthorizationPolicyBuilder policy) =>
             policy.AddAuthenticationSchemes("token", "Cookies");
+    }
+
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    public async Task A_cookie_and_another_origin_do_not_remove_a_restriction_that_middleware_has_added(bool isSignedIn, bool addsIdentity)
+    {
+        var app = await StartAsync(add: Add, map: Map);
+        var cookie = isSignedIn ? await SignInAsync(app) : "theme=dark";
+        var request = $"POST /both/negotiate?access_token={TestTokens.For("ann")}";
+
+        Assert.True(await IsRejectedAsync(app, request, cookie, ("Origin", Other)));
+        (await SendAsync(app, request, cookie: null, ("Origin", Other))).EnsureSuccessStatusCode();
+
+        static void Add(IServiceCollection services) =>
+            services.AddAuthorization().AddAuthentication().AddScheme<AuthenticationSchemeOptions, TestTokens>("token", null);
+
+        void Map(WebApplication web)
+        {
+            web.UseAuthentication().UseAuthorization().Use(SuspendAsync);
+            web.MapPresenceHub("/both")
+                .RequireAuthorization(policy => policy.AddAuthenticationSchemes("token", "Cookies").RequireAuthenticatedUser());
+        }
+
+        Task SuspendAsync(HttpContext context, RequestDelegate next)
+        {
+            var suspended = new Claim("suspended", "true");
+            if (addsIdentity)
+                context.User.AddIdentity(new ClaimsIdentity([suspended]));
+            else
+                context.User.Identities.First().AddClaim(suspended);
+            return next(context);
+        }
+    }
+
+    [Theory]
+    [InlineData(StatusCodes.Status429TooManyRequests)]
+    [InlineData(StatusCodes.Status503ServiceUnavailable)]
+    public async Task Middleware_that_fails_one_request_does_not_allow_another_origin(int status)
+    {
+        var anonymousRequests = 0;
+        var app = await StartAsync(map: web => web.Use(FailOnceAsync));
+        var cookie = await SignInAsync(app);
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => OpenSocketAsync(app, "/hubs/presence", cookie, Other));
+
+        Task FailOnceAsync(HttpContext context, RequestDelegate next)
+        {
+            var isAnonymousGet = HttpMethods.IsGet(context.Request.Method) && context.Request.Headers.Cookie.Count == 0;
+            if (!isAnonymousGet || Interlocked.Increment(ref anonymousRequests) > 1)
+                return next(context);
+
+            context.Response.StatusCode = status;
+            return Task.CompletedTask;
+        }
     }
 
     [Fact]
