@@ -20,21 +20,37 @@ internal static class EndpointPolicy
     public static async Task<(AuthenticateResult Result, bool IsAuthorized)> EvaluateAsync(HttpContext request, Endpoint endpoint)
     {
         request.SetEndpoint(endpoint);
-        var services = request.RequestServices;
-        var policy = services.GetService<IAuthorizationPolicyProvider>() is { } policies
+        var policy = await PolicyOfAsync(request, endpoint).ConfigureAwait(false);
+        var result = await AuthenticateAsync(request, policy).ConfigureAwait(false);
+        return (result, result.Succeeded && await AuthorizeAsync(request, endpoint, policy, result).ConfigureAwait(false));
+    }
+
+    /// <summary>Whether the user of the ticket may use the endpoint. Asks no scheme.</summary>
+    public static async Task<bool> AllowsAsync(HttpContext request, Endpoint endpoint, AuthenticationTicket ticket)
+    {
+        var policy = await PolicyOfAsync(request, endpoint).ConfigureAwait(false);
+        return await AuthorizeAsync(request, endpoint, policy, AuthenticateResult.Success(ticket)).ConfigureAwait(false);
+    }
+
+    private static async Task<AuthorizationPolicy?> PolicyOfAsync(HttpContext request, Endpoint endpoint) =>
+        request.RequestServices.GetService<IAuthorizationPolicyProvider>() is { } policies
             ? await AuthorizationPolicy.CombineAsync(policies, endpoint.Metadata).ConfigureAwait(false)
             : null;
-        var result = await AuthenticateAsync(request, policy).ConfigureAwait(false);
-        if (!result.Succeeded)
-            return (result, IsAuthorized: false);
 
-        request.User = result.Principal;
+    private static async Task<bool> AuthorizeAsync(
+        HttpContext request,
+        Endpoint endpoint,
+        AuthorizationPolicy? policy,
+        AuthenticateResult success
+    )
+    {
+        request.User = success.Principal!;
         if (policy is null || endpoint.Metadata.GetMetadata<IAllowAnonymous>() is not null)
-            return (result, IsAuthorized: true);
+            return true;
 
-        var evaluator = services.GetRequiredService<IPolicyEvaluator>();
-        var authorization = await evaluator.AuthorizeAsync(policy, result, request, request).ConfigureAwait(false);
-        return (result, authorization.Succeeded);
+        var evaluator = request.RequestServices.GetRequiredService<IPolicyEvaluator>();
+        var authorization = await evaluator.AuthorizeAsync(policy, success, request, request).ConfigureAwait(false);
+        return authorization.Succeeded;
     }
 
     private static async Task<AuthenticateResult> AuthenticateAsync(HttpContext request, AuthorizationPolicy? policy)

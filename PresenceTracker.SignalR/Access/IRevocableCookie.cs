@@ -15,4 +15,7 @@ internal interface IRevocableCookie
     /// <summary>Asks the application whether it still accepts the cookie. An exception means that it could not tell.</summary>
     /// <returns>The cookie's current user; null if it is rejected.</returns>
     Task<ClaimsPrincipal?> AuthenticateAsync(CancellationToken cancellationToken);
+
+    /// <summary>Whether the policy of the connection's endpoint admits the user.</summary>
+    Task<bool> IsAuthorizedAsync(ClaimsPrincipal user, CancellationToken cancellationToken);
 }

@@ -44,19 +44,10 @@ internal sealed class RevocableCookie(HttpContext connect, string scheme, Cookie
         var scope = _scopes.CreateAsyncScope();
         await using var scopeLifetime = scope.ConfigureAwait(false);
         var response = new RevalidationResponse();
-        var context = new DefaultHttpContext { RequestServices = scope.ServiceProvider, RequestAborted = cancellationToken };
-        context.Features.Set<IHttpResponseFeature>(response);
-        context.Features.Set(response);
-        _request.ApplyTo(context);
-        context.Request.Method = HttpMethods.Get;
-        context.SetEndpoint(_endpoint);
-        foreach (var (key, value) in _items)
-            context.Items[key] = value;
+        var context = CreateRequest(scope.ServiceProvider, response, cancellationToken);
         if (options.SessionStore is null)
             ReplaceTicket(context);
 
-        // Identity's SignInManager finds its request there.
-        scope.ServiceProvider.GetService<IHttpContextAccessor>()?.HttpContext = context;
         var result = await context.AuthenticateAsync(scheme).ConfigureAwait(false);
         if (!result.Succeeded || response.HasSignedOut)
             return null;
@@ -65,6 +56,33 @@ internal sealed class RevocableCookie(HttpContext connect, string scheme, Cookie
         if (options.SessionStore is not null && CookieRenewal.IsSupported)
             await response.StartAsync().ConfigureAwait(false);
         return result.Principal;
+    }
+
+    public async Task<bool> IsAuthorizedAsync(ClaimsPrincipal user, CancellationToken cancellationToken)
+    {
+        if (_endpoint is null)
+            return true;
+
+        var scope = _scopes.CreateAsyncScope();
+        await using var scopeLifetime = scope.ConfigureAwait(false);
+        var context = CreateRequest(scope.ServiceProvider, new RevalidationResponse(), cancellationToken);
+        return await EndpointPolicy.AllowsAsync(context, _endpoint, new AuthenticationTicket(user, scheme)).ConfigureAwait(false);
+    }
+
+    private DefaultHttpContext CreateRequest(IServiceProvider services, RevalidationResponse response, CancellationToken aborted)
+    {
+        var context = new DefaultHttpContext { RequestServices = services, RequestAborted = aborted };
+        context.Features.Set<IHttpResponseFeature>(response);
+        context.Features.Set(response);
+        _request.ApplyTo(context);
+        context.Request.Method = HttpMethods.Get;
+        context.SetEndpoint(_endpoint);
+        foreach (var (key, value) in _items)
+            context.Items[key] = value;
+
+        // Identity's SignInManager finds its request there.
+        services.GetService<IHttpContextAccessor>()?.HttpContext = context;
+        return context;
     }
 
     /// <summary>

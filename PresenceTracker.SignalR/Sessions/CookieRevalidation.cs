@@ -91,16 +91,28 @@ internal sealed partial class CookieRevalidation(SessionRegistry registry, Func<
         ClaimsPrincipal? user = null;
         foreach (var ofCookie in alike.GroupBy(tab => tab.Cookie.IssuedAt).OrderBy(group => group.Key))
         {
-            user ??= await AuthenticateAsync(ofCookie.First().Cookie).ConfigureAwait(false);
+            user ??= await AskAsync(ofCookie.First().Cookie.AuthenticateAsync).ConfigureAwait(false);
             foreach (var tab in ofCookie)
-                tab.Apply(user);
+            {
+                var isAuthorized = user is null || await IsAuthorizedAsync(tab, user).ConfigureAwait(false);
+                tab.Apply(user, isAuthorized);
+            }
         }
     }
 
-    private async Task<ClaimsPrincipal?> AuthenticateAsync(IRevocableCookie cookie)
+    // The tabs of a sign-in can have different endpoints. A Blazor page does not take over the new claims, and cannot reconnect.
+    private async Task<bool> IsAuthorizedAsync(Tab tab, ClaimsPrincipal user)
+    {
+        if (tab.Session.Kind == ClientKind.Blazor || tab.Cookie.Claims.Equals(new ClaimSet(user)))
+            return true;
+
+        return await AskAsync(token => tab.Cookie.IsAuthorizedAsync(user, token)).ConfigureAwait(false);
+    }
+
+    private async Task<T> AskAsync<T>(Func<CancellationToken, Task<T>> ask)
     {
         using var timeout = new CancellationTokenSource(AuthenticateTimeout, registry.Time);
-        return await cookie.AuthenticateAsync(timeout.Token).WaitAsync(timeout.Token).ConfigureAwait(false);
+        return await ask(timeout.Token).WaitAsync(timeout.Token).ConfigureAwait(false);
     }
 
     [LoggerMessage(
@@ -112,7 +124,7 @@ internal sealed partial class CookieRevalidation(SessionRegistry registry, Func<
 
     private sealed record Tab(ClientSession Session, IRevocableCookie Cookie)
     {
-        public void Apply(ClaimsPrincipal? user)
+        public void Apply(ClaimsPrincipal? user, bool isAuthorized)
         {
             // The connection may have got another cookie meanwhile.
             if (Session.Client.Credentials.Cookie != Cookie)
@@ -123,9 +135,14 @@ internal sealed partial class CookieRevalidation(SessionRegistry registry, Func<
                 Cookie.IsRevoked = true;
                 Session.EndSignIn(Revoked);
             }
-            else
+            else if (isAuthorized)
             {
                 Session.ApplyRevalidatedUser(Cookie.Claims, user);
+            }
+            else
+            {
+                // The reconnect gets the final answer, because the policy may need claims that only middleware adds.
+                Session.EndSignIn(Credentials.OtherClaims);
             }
         }
     }

@@ -34,6 +34,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     private readonly ConcurrentDictionary<ClientSession, LeaseStamp> _withoutSocket = new();
     private readonly ILogger _logger;
     private readonly CookieRevalidation _revalidation;
+    private readonly OutdatedCookies _outdatedCookies;
 
     public SessionRegistry(
         Tracker tracker,
@@ -69,7 +70,8 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         tracker.ConnectionRemoved += OnConnectionRemoved;
         SignOuts = signOuts;
         signOuts?.Added += name => Array.ForEach(Of(name), CloseIfSignedOut);
-        signOuts?.VersionChanged += OnSignInVersionChanged;
+        _outdatedCookies = new OutdatedCookies(this, name => Of(name));
+        signOuts?.VersionChanged += _outdatedCookies.OnVersionChanged;
         _revalidation = new CookieRevalidation(this, name => Of(name), logger);
         tracker.Events.UserKicked += (userId, kick) =>
             Array.ForEach(Of(userId, kick.Cutoff), session => session.Driver.Apply(core => core.Kick(userId, Kicked(kick.Reason))));
@@ -222,6 +224,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         Budget.Dispose();
         Senders.Dispose();
         _revalidation.Dispose();
+        _outdatedCookies.Dispose();
     }
 
     [LoggerMessage(
@@ -257,17 +260,6 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     public partial void LogIsInvisibleFailed(Exception exception, string topic);
 
     private static Refusal Removed(string text) => Kicked(text.Length > 0 ? text : "The server removed this presence.");
-
-    // A Blazor page has the user of its AuthenticationStateProvider, which a new session would not change.
-    private void OnSignInVersionChanged(string signInId, int version)
-    {
-        foreach (var session in Of(signInId).Where(session => session.Kind != ClientKind.Blazor))
-        {
-            var credentials = session.Client.Credentials;
-            if (credentials.SignInId == signInId && credentials.SignInVersion < version)
-                session.EndSignIn(Credentials.OtherClaims);
-        }
-    }
 
     private void OnBanned(string key, PresenceBan _) => Array.ForEach(Of(key), session => session.Reauthorize());
 

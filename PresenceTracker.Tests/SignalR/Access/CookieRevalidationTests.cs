@@ -151,6 +151,48 @@ public sealed class CookieRevalidationTests : BrowserTestBase
     }
 
     [Fact]
+    public async Task New_claims_close_only_the_tab_whose_endpoint_rejects_them()
+    {
+        var app = await StartValidatingAsync(add: services => services.AddAuthorization());
+        var cookie = await SignInWithAsync(app, "role=staff");
+        var ofEveryone = await OpenAsync(app, Tab.Hub, cookie, Laptop);
+        var ofStaff = await ConnectAsync(app, "/staff", cookie);
+        await ofStaff.InvokeAsync("GetPresenceUserId").InTime();
+
+        _validate = context =>
+        {
+            context.ReplacePrincipal(Ann([]));
+            return Task.CompletedTask;
+        };
+        Time.Advance(Interval);
+
+        await EndsAsync(() => ofStaff.State == HubConnectionState.Connected);
+        await app.Tracker.WaitForIdleAsync();
+        Assert.True(ofEveryone());
+    }
+
+    [Fact]
+    public async Task A_claim_that_changes_in_each_request_closes_the_tabs_once_a_minute()
+    {
+        var app = await StartValidatingAsync(TimeSpan.FromMinutes(5));
+        var cookie = await SignInWithAsync(app, "activity=0");
+        var first = await OpenAsync(app, Tab.OwnHub, cookie, Laptop);
+        cookie = await SignInWithAsync(app, "activity=1", cookie);
+        await EndsAsync(first);
+
+        var second = await OpenAsync(app, Tab.OwnHub, cookie, "desk:second");
+        cookie = await SignInWithAsync(app, "activity=2", cookie);
+        var third = await OpenAsync(app, Tab.OwnHub, cookie, "desk:third");
+        await app.Tracker.WaitForIdleAsync();
+        Assert.True(second());
+
+        Time.Advance(TimeSpan.FromMinutes(1));
+
+        await EndsAsync(second);
+        Assert.True(third());
+    }
+
+    [Fact]
     public async Task New_claims_select_the_topic_of_an_own_hub_without_a_reconnect()
     {
         var app = await StartValidatingAsync(add: services =>
@@ -227,7 +269,13 @@ public sealed class CookieRevalidationTests : BrowserTestBase
 
     private Task<HubApp> StartValidatingAsync(TimeSpan? interval = null, Action<IServiceCollection>? add = null)
     {
-        return StartAsync(add: Add, map: web => web.MapPost("/with", SignInWithQueryAsync));
+        return StartAsync(add: Add, map: Map);
+
+        void Map(WebApplication web)
+        {
+            web.MapPost("/with", SignInWithQueryAsync);
+            web.MapPresenceHub("/staff").RequireAuthorization(policy => policy.RequireClaim("role", "staff"));
+        }
 
         void Add(IServiceCollection services)
         {
