@@ -80,20 +80,21 @@ internal static class PostgreSqlSchema
             """;
 
     // Some databases grant every new table to a role that browsers use. Row-level security would stop it too, but makes pg_dump fail.
-    // A role that can only read, and whose privileges a login has, may make the backups, so it is kept. Browsers' roles have no login.
+    // A login may make the backups, so it keeps SELECT. Browsers' roles are no logins, although a login can be their member.
     private static string RevokeDefaultGrants(string prefix)
     {
         var literalPrefix = prefix.Replace("'", "''", StringComparison.Ordinal);
         var tables = string.Join(", ", Names.Select(table => literalPrefix + table));
         return $"""
-            DO $presence$ DECLARE other text; BEGIN
-                FOR other IN
-                    SELECT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END FROM pg_class, aclexplode(relacl)
+            DO $presence$ DECLARE other text; may_read boolean; BEGIN
+                FOR other, may_read IN
+                    SELECT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
+                        bool_or(privilege_type = 'SELECT') AND grantee IN (SELECT pg_roles.oid FROM pg_roles WHERE rolcanlogin)
+                    FROM pg_class, aclexplode(relacl)
                     WHERE pg_class.oid = '{literalPrefix}presence_bans'::regclass AND grantee <> relowner GROUP BY grantee
-                    HAVING grantee = 0 OR bool_or(privilege_type <> 'SELECT') OR NOT EXISTS (
-                        SELECT FROM pg_roles WHERE rolcanlogin AND NOT rolsuper AND pg_has_role(pg_roles.oid, grantee, 'USAGE'))
                 LOOP
                     EXECUTE 'REVOKE ALL ON {tables} FROM ' || other;
+                    IF may_read THEN EXECUTE 'GRANT SELECT ON {tables} TO ' || other; END IF;
                 END LOOP;
             END $presence$;
             """;

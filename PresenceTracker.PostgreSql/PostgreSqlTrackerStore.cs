@@ -46,7 +46,7 @@ public sealed class PostgreSqlTrackerStore : ITrackerStore
     /// <param name="schema">The exact name of the schema, which the script creates if needed. Null for the current schema.</param>
     /// <param name="role">
     /// The exact name of the node's role, which gets the privileges that it needs. Other roles lose their default privileges,
-    /// except for a read-only login. Null leaves all access rules to you.
+    /// except that a login keeps SELECT. Null leaves all access rules to you.
     /// </param>
     /// <exception cref="ArgumentException">A name is empty.</exception>
     public static string GetSchemaScript(string? schema = null, string? role = null) =>

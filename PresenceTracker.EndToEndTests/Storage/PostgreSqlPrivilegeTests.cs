@@ -17,6 +17,7 @@ public sealed class PostgreSqlPrivilegeTests(PostgresServer server) : IClassFixt
         await AssertProtectedAsync(url);
 
         await Assert.ThrowsAsync<PostgresException>(() => PostgresServer.ExecuteAsync(url, "SET ROLE visitor; TABLE presence_bans"));
+        await Assert.ThrowsAsync<PostgresException>(() => PostgresServer.ExecuteAsync(url, "SET ROLE writer; DELETE FROM presence_bans"));
     }
 
     [PostgresFact]
@@ -51,7 +52,7 @@ public sealed class PostgreSqlPrivilegeTests(PostgresServer server) : IClassFixt
             await using (var host = await HostNode.StartAsync("--store", As("node", url)))
                 await host.Tracker.BanAsync("troll", TimeSpan.FromDays(1));
 
-            foreach (var role in (string[])["backup", "reader", "node"])
+            foreach (var role in (string[])["backup", "reader", "writer", "node"])
                 Assert.Contains(Convert.ToHexStringLower("troll"u8), await DumpAsync(role, url), StringComparison.Ordinal);
         }
     }
@@ -123,12 +124,13 @@ public sealed class PostgreSqlPrivilegeTests(PostgresServer server) : IClassFixt
             url,
             """
             DO $$ BEGIN
-                CREATE ROLE browser LOGIN PASSWORD 'x'; CREATE ROLE node LOGIN PASSWORD 'x'; CREATE ROLE successor LOGIN PASSWORD 'x';
+                CREATE ROLE browser; CREATE ROLE node LOGIN PASSWORD 'x'; CREATE ROLE successor LOGIN PASSWORD 'x';
                 CREATE ROLE backup LOGIN PASSWORD 'x' IN ROLE pg_read_all_data;
                 CREATE ROLE reader LOGIN PASSWORD 'x'; CREATE ROLE visitor;
+                CREATE ROLE gateway LOGIN PASSWORD 'x' IN ROLE browser, visitor; CREATE ROLE writer LOGIN PASSWORD 'x';
             EXCEPTION WHEN duplicate_object THEN NULL; END $$;
             GRANT CREATE ON SCHEMA public TO node;
-            ALTER DEFAULT PRIVILEGES FOR ROLE node, test IN SCHEMA public GRANT ALL ON TABLES TO browser;
+            ALTER DEFAULT PRIVILEGES FOR ROLE node, test IN SCHEMA public GRANT ALL ON TABLES TO browser, writer;
             ALTER DEFAULT PRIVILEGES FOR ROLE node, test IN SCHEMA public GRANT SELECT ON TABLES TO reader, visitor
             """
         );
