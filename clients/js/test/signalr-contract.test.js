@@ -1,4 +1,4 @@
-// Checks each use of SignalR's internals against the oldest and the newest version that we support. Their browser builds rename fields.
+// Checks each use of SignalR's internals against the version that we support. Its browser build renames fields.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -45,7 +45,7 @@ function setUpConnection(t, signalR, transport) {
 }
 
 test("the oldest version under test is the oldest in the peer range", () => {
-  assert.equal(require("../package.json").peerDependencies["@microsoft/signalr"], `>=${require("signalr-oldest/package.json").version}`);
+  assert.equal(require("../package.json").peerDependencies["@microsoft/signalr"], `>=${require("@microsoft/signalr/package.json").version}`);
 });
 
 test("a connection whose options are not recognized still works, with a warning", async t => {
@@ -56,15 +56,20 @@ test("a connection whose options are not recognized still works, with a warning"
   assert.match(console.warn.mock.calls[0].arguments[0], /This version of SignalR is not supported/);
 });
 
-for (const name of ["signalr-oldest", "@microsoft/signalr"]) {
-  const { version } = require(`${name}/package.json`);
-  const browserBuild = loadBrowserBuild(name);
-  describe(`SignalR ${version} for Node.js`, () => checkPassedConnection(require(name)));
-  describe(`SignalR ${version} for browsers`, () => {
-    checkPassedConnection(browserBuild);
-    checkOwnConnection(browserBuild);
-  });
-}
+// The client for long polling in these tests does the same. Older versions throw, which skips SignalR's retry with a new token.
+test("SignalR's own HTTP client returns a 401 response instead of throwing", async t => {
+  t.mock.method(globalThis, "fetch", async () => new Response("", { status: 401 }));
+  const { DefaultHttpClient, NullLogger } = loadBrowserBuild("@microsoft/signalr");
+  const response = await new DefaultHttpClient(NullLogger.instance).send({ method: "GET", url: "http://hub" });
+  assert.equal(response.statusCode, 401);
+});
+
+describe("SignalR for Node.js", () => checkPassedConnection(require("@microsoft/signalr")));
+describe("SignalR for browsers", () => {
+  const browserBuild = loadBrowserBuild("@microsoft/signalr");
+  checkPassedConnection(browserBuild);
+  checkOwnConnection(browserBuild);
+});
 
 function checkPassedConnection(signalR) {
   test("a token callback that hangs is called again", async t => {

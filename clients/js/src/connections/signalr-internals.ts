@@ -1,5 +1,5 @@
 // Every use of SignalR beyond its public API; see decision 23. Its browser build renames private fields, so they are recognized by their
-// content. signalr-contract.test.js checks this against the oldest and the newest version that we support.
+// content. signalr-contract.test.js checks this against the version that we support.
 
 import type { HubConnection, IHttpConnectionOptions } from "@microsoft/signalr";
 import type { Log } from "../common/log.js";
