@@ -109,7 +109,10 @@ public sealed partial class Tracker
         List<Presence> all = [.. before.UnionBy(Listed(), presence => (presence.Id, presence.Node))];
         var result = await RemoveAsync(all, reason, disconnect: true, cancellationToken).ConfigureAwait(false);
         await ConfirmStoredAsync("ban", cancellationToken).ConfigureAwait(false);
-        return result with { Count = all.Count(presence => result.Unanswered.All(node => node.Address != presence.Node.Address)) };
+
+        // This node can end the held presences of a node that has left before the removal looks for them. That node has nothing to apply.
+        var unanswered = result.Unanswered.Where(node => _runtime.Directory.Knows(node.Address)).ToList();
+        return new HoldersResult(all.Count(presence => unanswered.TrueForAll(node => node.Address != presence.Node.Address)), unanswered);
 
         IReadOnlyList<Presence> Listed() => topic is null ? GetAllByKey(key) : GetAllByKey(topic, key);
     }
