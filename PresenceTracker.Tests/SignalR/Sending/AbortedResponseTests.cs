@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Time.Testing;
+using PresenceTracker.SignalR.Http;
 
 namespace PresenceTracker.Tests.SignalR.Sending;
 
@@ -72,6 +73,7 @@ public sealed class AbortedResponseTests : IAsyncLifetime
     private static void AddServices(IServiceCollection services) =>
         services
             .AddSingleton<TimeProvider>(new FakeTimeProvider())
+            .Configure<PresenceApiOptions>(api => Array.ForEach(["abort", "cached"], api.AllowedQueryParameters.Add))
             .AddOutputCache(cache =>
                 cache.AddBasePolicy(policy => policy.With(use => use.HttpContext.Request.Query.ContainsKey("cached")))
             );
