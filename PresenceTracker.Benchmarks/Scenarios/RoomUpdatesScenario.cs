@@ -65,7 +65,7 @@ internal sealed class RoomUpdatesScenario : Scenario
 
         foreach (var counter in counters)
             await counter.DisposeAsync();
-        return new($"{callers} callers", " updates/s", ours, [new("Redis", theirs)], [Target.AtLeast("of Redis", ours / theirs, 1)]);
+        return new($"updates by {callers} callers", "/s", ours, [new("Redis", theirs)], [Target.AtLeast("of Redis", ours / theirs, 1)]);
     }
 
     private static async Task<double> RateAsync(int callers, Func<int, Task> update)
