@@ -1,5 +1,3 @@
-using PresenceTracker.Tests.Library.Diagnostics;
-
 namespace PresenceTracker.EndToEndTests.Faults;
 
 /// <summary>The state of the cluster after a node's process is killed.</summary>
