@@ -280,18 +280,21 @@ internal sealed class GossipCore
             return GossipViolation.MalformedDigest;
 
         // A Subject (a replica) marks a context request. Without buckets, it is one to relay to that replica's node, or the relayed answer.
-        // With buckets, it asks this node. Just after a process pause, our presences are outdated, so it is ignored and the peer retries.
-        if (message is { Subject: { } subject, Buckets.IsEmpty: true })
+        if (message.Subject is { } subject && message.Buckets.IsEmpty)
         {
             _requests.OnRelayMessage(peer, subject, message, step);
-        }
-        else if (message.Subject is null || _pause.TryAdmitRequest(step))
-        {
-            if (!_digests.OnContexts(peer, message, step))
-                return GossipViolation.MalformedDigest;
-            _requests.OnContexts(peer, message, step);
+            return null;
         }
 
+        // Just after a process pause, our presences are outdated. A request is then ignored, and the peer retries.
+        var asksThisNode = message.Subject is not null;
+        if (asksThisNode && !_pause.TryAdmitRequest(step))
+            return null;
+
+        if (!_digests.OnContexts(peer, message, step))
+            return GossipViolation.MalformedDigest;
+
+        _requests.OnContexts(peer, message, step);
         return null;
     }
 
@@ -335,8 +338,8 @@ internal sealed class GossipCore
     private void Deliver(GossipEffect.DeliverChanges delivery, GossipStep step)
     {
         // Pushes that queued up during a process pause may add users who have since left. Skip them, and pull only the net change.
-        var isPushed = delivery.PushNumber > 0 || delivery.IsBroadcast;
-        if (isPushed && _pause.IsReadingBacklog(step.Now) && _state.Peers.Get(delivery.From) is { } via)
+        var isBacklog = delivery.IsUnrequested && _pause.IsReadingBacklog(step.Now);
+        if (isBacklog && _state.Peers.Get(delivery.From) is { } via)
         {
             if (delivery.PushNumber > 0)
                 via.Receipts.Handle(delivery.PushNumber, step);
@@ -345,7 +348,11 @@ internal sealed class GossipCore
         }
 
         if (delivery.PushNumber > 0)
-            _state.InFlight.OnReceived(delivery.Changes, _state.Contexts.PositionOf(delivery.Changes.Replica)!.Value.Context, step.Now);
+        {
+            var applied = _state.Contexts.PositionOf(delivery.Changes.Replica)!.Value;
+            _state.InFlight.OnReceived(delivery.Changes, applied.Context, step.Now);
+        }
+
         _sync.ChangesReceived(delivery.Changes, step.Now);
         step.Emit(delivery);
     }

@@ -26,7 +26,11 @@ internal abstract record GossipEffect : IPartMessage
     /// <param name="IsBroadcast">
     /// Whether the changes came in a broadcast. As with a push, the shard then treats a gap before them as lost, not as in flight.
     /// </param>
-    public sealed record DeliverChanges(ReplicaChanges Changes, NodeId From, ulong PushNumber, bool IsBroadcast = false) : GossipEffect;
+    public sealed record DeliverChanges(ReplicaChanges Changes, NodeId From, ulong PushNumber, bool IsBroadcast = false) : GossipEffect
+    {
+        /// <summary>Whether the changes were pushed or broadcast, instead of pulled by this node.</summary>
+        public bool IsUnrequested => PushNumber > 0 || IsBroadcast;
+    }
 
     /// <summary>Broadcasts a local change instead of pushing it, while this node has overlay neighbors (in a large cluster).</summary>
     public sealed record Publish(ReplicaChanges Changes) : GossipEffect;

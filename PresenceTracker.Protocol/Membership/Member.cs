@@ -40,6 +40,9 @@ internal sealed class Member(NodeRecord record, MonotonicTime now)
             _ => null,
         };
 
+    /// <summary>SWIM §4.2: whether the known state takes precedence over a suspect or down update with this refutation.</summary>
+    public bool Overrides(ulong refutation) => State == MemberState.Down ? refutation <= Record.Refutation : refutation < Record.Refutation;
+
     public void ChangeTo(MemberState state, Suspicion? suspicion, MonotonicTime now)
     {
         MayHaveMissedFailures = state == MemberState.Up;

@@ -73,13 +73,11 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     public Precedence PrecedenceOf(NodeRecord record)
     {
         var node = record.Node;
-        if (
-            _removed.TryGet(node.Address, out var removal)
-            && removal.Node.Incarnation == node.Incarnation
-            && record.Refutation <= removal.Refutation
-        )
+        if (_removed.TryGet(node.Address, out var removal) && removal.Node.Incarnation == node.Incarnation)
         {
-            return Precedence.Removed;
+            var hasRefutedRemoval = record.Refutation > removal.Refutation;
+            if (!hasRefutedRemoval)
+                return Precedence.Removed;
         }
 
         if (HighestKnown(node.Address) is { } known && known > node.Incarnation)
@@ -151,9 +149,17 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     /// Whether to contact a node that a peer has reported. Members and incarnations that left gracefully are skipped. An incarnation
     /// below the removed one is contacted, because it may be a new process whose clock was set back.
     /// </summary>
-    public bool ShouldContact(NodeId node) =>
-        !Contains(node.Address)
-        && !(_removed.TryGet(node.Address, out var record) && record.Node == node && record.Reason == LeaveReason.NodeLeft);
+    public bool ShouldContact(NodeId node)
+    {
+        if (Contains(node.Address))
+            return false;
+
+        if (!_removed.TryGet(node.Address, out var record))
+            return true;
+
+        var hasLeft = record.Node == node && record.Reason == LeaveReason.NodeLeft;
+        return !hasLeft;
+    }
 
     /// <summary>
     /// SWIM §4.2: an alive update overrides every suspicion with a lower number, but none with the same number. Deviation: it also
@@ -182,8 +188,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     /// </summary>
     public void ApplyDown(Member member, ulong refutation, MembershipStep step)
     {
-        var known = member.Record.Refutation;
-        if (refutation < known || (refutation == known && member.State == MemberState.Down))
+        if (member.Overrides(refutation))
             return;
 
         member.Record = member.Record with { Refutation = refutation };
@@ -303,23 +308,27 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
 
     private void Change(Member member, MemberState state, Suspicion? suspicion, MembershipStep step)
     {
-        LiveNodes += (state == MemberState.Down ? 0 : 1) - (member.State == MemberState.Down ? 0 : 1);
+        LiveNodes += LiveCountOf(state) - LiveCountOf(member.State);
         member.ChangeTo(state, suspicion, step.Now);
     }
 
     private void Remove(Member member, LeaveReason reason, MembershipStep step)
     {
         _members.Remove(member.Address);
-        LiveNodes -= member.State == MemberState.Down ? 0 : 1;
+        LiveNodes -= LiveCountOf(member.State);
         step.Emit(new MembershipEffect.NodeRemoved(member.Node, reason));
     }
 
+    private static int LiveCountOf(MemberState state) => state == MemberState.Down ? 0 : 1;
+
     private Incarnation? HighestKnown(string address)
     {
-        Incarnation? known = _members.TryGet(address, out var member) ? member.Node.Incarnation : null;
-        return _removed.TryGet(address, out var record) && (known is null || record.Node.Incarnation > known)
-            ? record.Node.Incarnation
-            : known;
+        Incarnation? current = _members.TryGet(address, out var member) ? member.Node.Incarnation : null;
+        if (!_removed.TryGet(address, out var record))
+            return current;
+
+        var removed = record.Node.Incarnation;
+        return current >= removed ? current : removed;
     }
 }
 

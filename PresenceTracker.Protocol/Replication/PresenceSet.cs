@@ -47,6 +47,8 @@ internal sealed class PresenceSet
 
     internal long LogBytes => _budget.Bytes;
 
+    private ulong UnflushedOperations => Context - (FlushedTo ?? Context);
+
     /// <summary>How much of a replica this set has; null if membership has not announced the replica.</summary>
     public PullPosition? PositionOf(ReplicaId replica) => Replicas.Get(replica)?.Known.Position;
 
@@ -54,10 +56,13 @@ internal sealed class PresenceSet
     /// The latest version of a replica for which this set has every presence. It trails the context during a catch-up, because a page
     /// omits the presences that a later page updates.
     /// </summary>
-    public ulong CompleteVersionOf(ReplicaId replica) =>
-        Replicas.Get(replica) is not { } state ? 0
-        : state.IsSettled ? state.Context
-        : Math.Min(state.Context, state.SettledAt);
+    public ulong CompleteVersionOf(ReplicaId replica)
+    {
+        if (Replicas.Get(replica) is not { } state)
+            return 0;
+
+        return state.IsSettled ? state.Context : Math.Min(state.Context, state.SettledAt);
+    }
 
     /// <summary>Returns the local presence with this id, even if it is in its leave grace.</summary>
     public Presence? GetLocal(PresenceId id) => _self.Get(id);
@@ -138,16 +143,25 @@ internal sealed class PresenceSet
 
         // A presence stores its grace in whole milliseconds, so truncate before comparing.
         var grace = TimeSpan.FromMilliseconds((long)(leaveGrace ?? existing.LeaveGrace).TotalMilliseconds);
-        return existing.Meta.StructurallyEquals(meta) && grace == existing.LeaveGrace && (!place.IsSet || place == existing.Place)
-            ? new TrackResult(TrackStatus.Unchanged, existing.Ref)
-            : Replace(existing, @ref, meta, grace, place: place);
+        var keepsPlace = !place.IsSet || place == existing.Place;
+        var changesOnlyMeta = keepsPlace && grace == existing.LeaveGrace;
+        if (changesOnlyMeta && existing.Meta.StructurallyEquals(meta))
+            return new TrackResult(TrackStatus.Unchanged, existing.Ref);
+
+        return Replace(existing, @ref, meta, grace, place: place);
     }
 
     /// <summary>Makes a presence of this node invisible or visible. A running leave grace continues.</summary>
-    internal TrackResult SetInvisible(WriteOperation.SetInvisible change) =>
-        _self.Get(change.Id) is not { } existing ? new TrackResult(TrackStatus.NotTracked, null)
-        : existing.IsInvisible == change.IsInvisible ? new TrackResult(TrackStatus.Unchanged, existing.Ref)
-        : ToggleVisibility(existing, change.Ref, existing.Meta, existing.LeaveGrace, change.Since);
+    internal TrackResult SetInvisible(WriteOperation.SetInvisible change)
+    {
+        if (_self.Get(change.Id) is not { } existing)
+            return new TrackResult(TrackStatus.NotTracked, null);
+
+        if (existing.IsInvisible == change.IsInvisible)
+            return new TrackResult(TrackStatus.Unchanged, existing.Ref);
+
+        return ToggleVisibility(existing, change.Ref, existing.Meta, existing.LeaveGrace, change.Since);
+    }
 
     /// <summary>Republishes a presence of this node. It gets a new ref and keeps its meta.</summary>
     public TrackResult Refresh(PresenceId id, string @ref) =>
@@ -223,9 +237,15 @@ internal sealed class PresenceSet
             return changes.AsOf > _self.Context ? ApplyVerdict.OwnReplica : ApplyVerdict.Stale;
         }
 
-        // A replica is unknown until membership announces it. Treat it as unknown too while it is Hiding: a lost node's entries are being
-        // unlisted in batches, from the highest dot down, so a new entry with a low dot would be listed and then unlisted again.
-        if (Replicas.Get(changes.Replica) is not { Visibility.Direction: not VisibilityDirection.Hiding } replica)
+        // A replica is unknown until membership announces it.
+        if (Replicas.Get(changes.Replica) is not { } replica)
+        {
+            return ApplyVerdict.UnknownReplica;
+        }
+
+        // A lost node's entries are unlisted in batches, from the highest dot down. A new entry with a low dot would be listed, and then
+        // unlisted again.
+        if (replica.Visibility.Direction == VisibilityDirection.Hiding)
         {
             return ApplyVerdict.UnknownReplica;
         }
@@ -248,7 +268,7 @@ internal sealed class PresenceSet
 
         new ChangesMerge(replica, Listing, now).Apply(changes);
         Replicas.ContextMoved(replica);
-        Replicas.TrimLogs(unflushed: Context - (FlushedTo ?? Context));
+        Replicas.TrimLogs(UnflushedOperations);
         return replica.IsCaughtUp ? ApplyVerdict.Applied : ApplyVerdict.Incomplete;
     }
 
@@ -277,28 +297,28 @@ internal sealed class PresenceSet
 
     private TrackResult TrackAgain(Presence existing, WriteOperation.Track track, TimeSpan trackedAt)
     {
-        // This cancels a running leave grace. The owner has then connected again, which an earlier removal must not undo.
-        // The same holds for a repeated track, but not for an upsert, which is also how owners change their metas.
-        if (Listing.Release(existing) || !track.OrUpdate)
+        // The owner has connected again, or repeated its track, which an earlier removal must not undo. An upsert does not count,
+        // because that is also how owners change their metas.
+        var wasInLeaveGrace = Listing.Release(existing);
+        if (wasInLeaveGrace || !track.OrUpdate)
             existing.TrackedAt = trackedAt;
-        var grace = track is { OrUpdate: true, IsLease: true } ? track.LeaveGrace : existing.LeaveGrace;
-        if (track.IsInvisible is { } isInvisible && isInvisible != existing.IsInvisible)
-            return ToggleVisibility(
-                existing,
-                track.Ref,
-                track.OrUpdate ? track.Meta : existing.Meta,
-                grace,
-                track.Since,
-                place: track.Place
-            );
+
+        var changesVisibility = track.IsInvisible is { } isInvisible && isInvisible != existing.IsInvisible;
+        if (!track.OrUpdate && !changesVisibility)
+            return new TrackResult(TrackStatus.AlreadyTracked, existing.Ref);
+
+        var meta = track.OrUpdate ? track.Meta : existing.Meta;
+        var updatesLease = track.OrUpdate && track.IsLease;
+        var grace = updatesLease ? track.LeaveGrace : existing.LeaveGrace;
+        if (changesVisibility)
+            return ToggleVisibility(existing, track.Ref, meta, grace, track.Since, place: track.Place);
 
         // The connection sent its client ID only after it was tracked, so rewrite the presence with that ID, even if the meta is equal.
-        if (track is { OrUpdate: true, Attempt.Client: not 0 } && existing.Attempt.Client == 0)
-            return Replace(existing, track.Ref, track.Meta, grace, login: track, place: track.Place);
+        var addsClientId = track.Attempt.Client != 0 && existing.Attempt.Client == 0;
+        if (addsClientId)
+            return Replace(existing, track.Ref, meta, grace, login: track, place: track.Place);
 
-        return track.OrUpdate
-            ? Update(track.Id, track.Ref, track.Meta, expectedRef: null, grace, track.Place)
-            : new TrackResult(TrackStatus.AlreadyTracked, existing.Ref);
+        return Update(track.Id, track.Ref, meta, expectedRef: null, grace, track.Place);
     }
 
     private TrackResult Replace(
@@ -377,9 +397,12 @@ internal sealed class PresenceSet
         _endedAutomatically.Add(id);
     }
 
-    private LeaseStamps StampsOf(PresenceId id, int term) => term > 0 && Listing.Holder is { } holder ? holder.StampsOf(id) : default;
+    private LeaseStamps StampsOf(PresenceId id, int term) => HolderOf(term)?.StampsOf(id) ?? default;
 
-    private LeaseTiming TimingOf(PresenceId id, int term) => term > 0 && Listing.Holder is { } holder ? holder.TimingOf(id) : default;
+    private LeaseTiming TimingOf(PresenceId id, int term) => HolderOf(term)?.TimingOf(id) ?? default;
+
+    // Only a lease has a term.
+    private ILeaseHolder? HolderOf(int term) => term > 0 ? Listing.Holder : null;
 
     private ulong NextSequence() => _self.Context + 1;
 
@@ -387,6 +410,6 @@ internal sealed class PresenceSet
     {
         _self.Known.MarkKnown(sequence - 1, sequence, sequence, isDelta: true);
         _self.LatestVersion = sequence;
-        Replicas.TrimLogs(unflushed: Context - (FlushedTo ?? Context));
+        Replicas.TrimLogs(UnflushedOperations);
     }
 }

@@ -102,8 +102,14 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     }
 
     /// <summary>Returns the replica of a returned node that still needs <see cref="ShowWhenCaughtUp"/>; null if there is none.</summary>
-    public ReplicaState? AwaitingTarget(NodeId node) =>
-        _liveNodes.Contains(node) && OfNode(node) is [.., { Visibility: { IsStale: true, ShowAt: null } } latest] ? latest : null;
+    public ReplicaState? AwaitingTarget(NodeId node)
+    {
+        if (!_liveNodes.Contains(node) || OfNode(node).LastOrDefault() is not { } latest)
+            return null;
+
+        var lacksTarget = latest.Visibility.IsStale && latest.Visibility.ShowAt is null;
+        return lacksTarget ? latest : null;
+    }
 
     /// <summary>Shows the replica of a returned node once it reaches this context, which it reported after its return.</summary>
     public void ShowWhenCaughtUp(ReplicaId id, ulong context)
@@ -130,8 +136,14 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     /// <summary>A node's shard crashed and came back. The old epoch stays visible until the new one has caught up.</summary>
     public void EpochRaised(NodeId node, ShardEpoch epoch)
     {
+        if (epoch.Shard != self.Id.Shard)
+            return;
+
         // An unreachable node reports its epochs when it reconnects.
-        if (epoch.Shard == self.Id.Shard && _liveNodes.Contains(node) && OfNode(node).LastOrDefault() is { } latest)
+        if (!_liveNodes.Contains(node))
+            return;
+
+        if (OfNode(node).LastOrDefault() is { } latest)
         {
             AddSuccessor(latest, new NodeRecord(node, 0, [epoch]));
         }
@@ -150,7 +162,9 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
             // If nothing of the old replica ever arrived, there is nothing to keep visible, so replace it now. This covers a process that
             // raised its incarnation before its shards started: it never announces when the new replica is complete.
             var isDue = replica.HasAllSince(visibility.CompleteAt) || old.LatestVersion == 0;
-            if (isDue && (hasReachedTarget || !visibility.IsStale) && _liveNodes.Contains(replica.Id.Node))
+            var isCurrent = hasReachedTarget || !visibility.IsStale;
+            var isLive = _liveNodes.Contains(replica.Id.Node);
+            if (isDue && isCurrent && isLive)
             {
                 VisibilityChanges.Replace(old, replica, listing);
                 Drop(old);
@@ -196,7 +210,8 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         {
             var spared = unflushed > (ulong)self.Log.Count / 2 ? self : null;
             var others = _replicas.Values.Where(replica => replica != spared && replica.Log.Count > 0);
-            (others.MaxBy(replica => replica.Log.Count) ?? self).Log.DropOlderHalf();
+            var longest = others.MaxBy(replica => replica.Log.Count) ?? self;
+            longest.Log.DropOlderHalf();
         }
     }
 
@@ -209,7 +224,8 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     private void SetLive(NodeId node, bool isLive)
     {
-        if (isLive ? _liveNodes.Add(node) : _liveNodes.Remove(node))
+        var hasChanged = isLive ? _liveNodes.Add(node) : _liveNodes.Remove(node);
+        if (hasChanged)
         {
             _changed.UnionWith(OfNode(node).Select(replica => replica.Id));
         }
@@ -220,9 +236,10 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         // Clears the log, which returns its bytes to the budget that all logs share.
         replica.Log.RestartAt(replica.Context);
         _replicas.Remove(replica.Id);
-        if (AtAddress(replica.Id.Node.Address).FindAll(other => other != replica) is { Count: > 0 } left)
+        var remaining = AtAddress(replica.Id.Node.Address).FindAll(other => other != replica);
+        if (remaining.Count > 0)
         {
-            _byAddress[replica.Id.Node.Address] = left;
+            _byAddress[replica.Id.Node.Address] = remaining;
         }
         else
         {
@@ -280,7 +297,8 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
         // The node may have raised its own incarnation while it was away.
         var process = node.Node.Incarnation.ProcessId;
-        if (AtAddress(node.Node.Address).FindLast(replica => replica.Id.Node.Incarnation.ProcessId == process) is not { } latest)
+        var latest = AtAddress(node.Node.Address).FindLast(replica => replica.Id.Node.Incarnation.ProcessId == process);
+        if (latest is null)
         {
             var added = new ReplicaState(id, budget, isShown: !wasDown) { InLeaveGraceAtReturn = listing.HeldOf(node.Node) };
             added.Visibility.CompleteAt = node.EpochOf(id.Shard).CompleteAt;

@@ -47,16 +47,21 @@ internal sealed class ReplicationCore
         RememberedRemovals removals
     )
     {
-        (_options, _clock, _startedAt) = (options, clock, removals.StartedAt);
+        _options = options;
+        _clock = clock;
+        _startedAt = removals.StartedAt;
 
         // A timer of an earlier epoch may fire after the crash, so its token must not match a token of this epoch.
         _tokens = new TokenSource((ulong)self.Epoch << 32);
 
         // A later epoch publishes its state under a higher version, even if that state is empty.
-        Set = new PresenceSet(self, options.Set, self.Epoch == 0 ? before.Version : before.Version + 1) { FlushedTo = 0 };
+        var version = self.Epoch == 0 ? before.Version : before.Version + 1;
+        Set = new PresenceSet(self, options.Set, version) { FlushedTo = 0 };
         _ends = new RepeatedEnds(Set, options, removals);
-        Set.Listing.Holder = Leases = new OwnLeases(Set, _silentOwners, _ends, clock);
-        Set.Listing.Adoption = _adoption = new LeaseAdoption(Set, _ends, clock, _tokens);
+        Leases = new OwnLeases(Set, _silentOwners, _ends, clock);
+        Set.Listing.Holder = Leases;
+        _adoption = new LeaseAdoption(Set, _ends, clock, _tokens);
+        Set.Listing.Adoption = _adoption;
         _outdatedEntries = new OutdatedEntries(clock);
         _pausedGraces = new PausedLeaveGraces(Set);
         _returning = new ReturningNodes(Set, options.ShowReturnedAfter, _tokens);
@@ -111,19 +116,8 @@ internal sealed class ReplicationCore
             case ReplicationInput.FromGossip(var effect):
                 Handle(effect, now, effects);
                 break;
-            case ReplicationInput.FromMembership(var effect) change:
-                // A hold keeps a departing node's users listed while they reconnect to other nodes. It ends if the node responds again.
-                if (change.Hold is { } hold)
-                    Set.Listing.BeginHold(hold);
-                else if (DepartureHold.EndedBy(effect) is { } responding)
-                    Set.Listing.Arrivals.End(responding);
-                _adoption.OnMembershipChanged(effect);
-                _ends.OnMembershipChanged(effect, now);
-                Handle(effect, now);
-                if (_outdatedEntries.AreCausedBy(effect, now))
-                    effects.AddRange(Set.LocalLeases.Chunk(RepublishedPerBatch).Select(ids => new ReplicationEffect.RepublishLeases(ids)));
-                CompleteBatch(now, effects);
-                _returning.OnMembershipChanged(effect, effects);
+            case ReplicationInput.FromMembership change:
+                OnMembershipChanged(change, now, effects);
                 break;
             case ReplicationInput.Stalled(var delay):
                 Set.Listing.ReadDelay.Record(delay, now);
@@ -156,6 +150,29 @@ internal sealed class ReplicationCore
         }
 
         _reports.ReportChanged(effects);
+    }
+
+    private void OnMembershipChanged(ReplicationInput.FromMembership change, MonotonicTime now, List<ReplicationEffect> effects)
+    {
+        var effect = change.Effect;
+
+        // A hold keeps a departing node's users listed while they reconnect to other nodes. It ends if the node responds again.
+        if (change.Hold is { } hold)
+            Set.Listing.BeginHold(hold);
+        else if (DepartureHold.EndedBy(effect) is { } responding)
+            Set.Listing.Arrivals.End(responding);
+
+        _adoption.OnMembershipChanged(effect);
+        _ends.OnMembershipChanged(effect, now);
+        UpdateReplicas(effect, now);
+        if (_outdatedEntries.AreCausedBy(effect, now))
+        {
+            foreach (var ids in Set.LocalLeases.Chunk(RepublishedPerBatch))
+                effects.Add(new ReplicationEffect.RepublishLeases(ids));
+        }
+
+        CompleteBatch(now, effects);
+        _returning.OnMembershipChanged(effect, effects);
     }
 
     private void WriteOrWait(IReadOnlyList<ReplicationInput.Write> writes, MonotonicTime now, List<ReplicationEffect> effects)
@@ -205,9 +222,11 @@ internal sealed class ReplicationCore
     private WriteResult ResultOf(WriteOperation operation, TrackResult result, MonotonicTime now)
     {
         // A presence that has just ended needs no lookup.
-        if (result.Status == TrackStatus.Untracked || Set.GetLocal(operation.Id) is not { } own)
+        var hasEnded = result.Status == TrackStatus.Untracked;
+        var own = hasEnded ? null : Set.GetLocal(operation.Id);
+        if (own is null)
         {
-            if (operation is WriteOperation.Expire expired && result.Status == TrackStatus.Untracked)
+            if (hasEnded && operation is WriteOperation.Expire expired)
                 _silentOwners.Add(expired.Id, expired.RenewedAt);
             _silentOwners.OnEnded(operation.Id, now);
             Leases.Forget(operation.Id);
@@ -238,14 +257,20 @@ internal sealed class ReplicationCore
             WriteOperation.Update update => Leases.Update(update),
             WriteOperation.SetInvisible change => Set.SetInvisible(change),
             WriteOperation.Refresh refresh => Set.Refresh(refresh.Id, refresh.Ref),
-            WriteOperation.Untrack { NotAfter: { } end } when Set.GetLocal(operation.Id) is { } own && BeginningOf(own) >= end => new(
-                TrackStatus.AlreadyTracked,
-                own.Ref
-            ),
-            WriteOperation.Untrack untrack => Set.Untrack(untrack.Id, untrack.Cause, untrack.Text),
+            WriteOperation.Untrack untrack => Untrack(untrack),
             WriteOperation.Disconnect disconnect => Disconnect(disconnect, now),
             _ => throw new InvariantViolationException($"{operation.GetType()} is not a write operation."),
         };
+
+    private TrackResult Untrack(WriteOperation.Untrack untrack)
+    {
+        // A delayed removal spares a presence that began after it.
+        var own = untrack.NotAfter is null ? null : Set.GetLocal(untrack.Id);
+        if (own is not null && BeginningOf(own) >= untrack.NotAfter)
+            return new TrackResult(TrackStatus.AlreadyTracked, own.Ref);
+
+        return Set.Untrack(untrack.Id, untrack.Cause, untrack.Text);
+    }
 
     private TrackResult Disconnect(WriteOperation.Disconnect disconnect, MonotonicTime now)
     {
@@ -256,7 +281,8 @@ internal sealed class ReplicationCore
     private TrackResult Track(WriteOperation.Track track)
     {
         _silentOwners.OnTracked(track.Id);
-        return Set.Track(track, trackedAt: _batchTime ??= _clock.Next() - _startedAt);
+        _batchTime ??= _clock.Next() - _startedAt;
+        return Set.Track(track, trackedAt: _batchTime.Value);
     }
 
     /// <summary>Lists presences of the previous epoch again, with the refs (version ids) that they had.</summary>
@@ -328,22 +354,22 @@ internal sealed class ReplicationCore
     private void Apply(GossipEffect.DeliverChanges delivery, MonotonicTime now, List<ReplicationEffect> effects)
     {
         var verdict = Set.Apply(delivery.Changes, now); // Incomplete: applied, but other operations of the replica are missing.
-        if (verdict is ApplyVerdict.Applied or ApplyVerdict.Incomplete)
+        var isApplied = verdict is ApplyVerdict.Applied or ApplyVerdict.Incomplete;
+        if (isApplied)
             _clock.Observe(delivery.Changes.LatestStamp());
         CompleteBatch(now, effects);
-        if (verdict is ApplyVerdict.Applied or ApplyVerdict.Incomplete)
+        if (isApplied)
         {
             _reports.Report(delivery.Changes.Replica, effects);
         }
 
         effects.Add(new ReplicationEffect.ReportApplyVerdict(verdict, delivery.Changes.Entries.Length));
-        // The rest applies only to changes that the peer sent unasked (pushed or broadcast), not to those that this node requested.
-        if (delivery.PushNumber == 0 && !delivery.IsBroadcast)
+        if (!delivery.IsUnrequested)
         {
             return;
         }
 
-        if (verdict is ApplyVerdict.Applied or ApplyVerdict.Incomplete)
+        if (isApplied)
             _flush.PeerFlushed(delivery.Changes, delivery.IsBroadcast, now); // An adaptive flush window counts the peers' traffic.
 
         // Report a gap only if operations before this message are missing. Later operations come with the sender's next message, or gossip
@@ -358,7 +384,7 @@ internal sealed class ReplicationCore
     }
 
     // A renamed node is the same process under a new id.
-    private void Handle(MembershipEffect effect, MonotonicTime now)
+    private void UpdateReplicas(MembershipEffect effect, MonotonicTime now)
     {
         switch (effect)
         {
@@ -444,12 +470,7 @@ internal sealed class ReplicationCore
             _visibilityTimer = Schedule(new ReplicationTimer.VisibilityChangeDue(_tokens.Next()), TimeSpan.Zero, effects);
         }
 
-        if (Set.Listing.NextDelayedLeave is { } deadline && (_delayedLeaveTimer is null || deadline < _delayedLeaveTimer.Value.Due))
-        {
-            var after = Set.Listing.ReadDelay.UntilCheck(deadline, now);
-            _delayedLeaveTimer = (deadline, Schedule(new ReplicationTimer.DelayedLeaveDue(_tokens.Next()), after, effects));
-        }
-
+        ScheduleDelayedLeave(now, effects);
         effects.AddRange(answers);
 
         // These effects follow the responses, because this batch may also have tracked the presences. A presence that was tracked again
@@ -462,6 +483,20 @@ internal sealed class ReplicationCore
             Leases.Forget(id);
             effects.Add(new ReplicationEffect.EndedAutomatically(id));
         }
+    }
+
+    private void ScheduleDelayedLeave(MonotonicTime now, List<ReplicationEffect> effects)
+    {
+        if (Set.Listing.NextDelayedLeave is not { } deadline)
+            return;
+
+        var isScheduledInTime = _delayedLeaveTimer?.Due <= deadline;
+        if (isScheduledInTime)
+            return;
+
+        var after = Set.Listing.ReadDelay.UntilCheck(deadline, now);
+        var token = Schedule(new ReplicationTimer.DelayedLeaveDue(_tokens.Next()), after, effects);
+        _delayedLeaveTimer = (deadline, token);
     }
 
     private void Publish(ChangeBatch batch, List<ReplicationEffect> effects)

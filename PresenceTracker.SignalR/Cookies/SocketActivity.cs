@@ -11,11 +11,15 @@ internal sealed class SocketActivity(RecentActivity recent)
     private CookieAuthenticationOptions[] _schemes = [];
     private (CookieId Id, TimeProvider? Time)[] _cookies = [];
 
-    /// <summary>Call it before authentication, so that its callback runs after those that renew cookies.</summary>
+    /// <summary>
+    /// Call it before authentication. ASP.NET Core runs <c>OnStarting</c> callbacks in reverse order, so ours sees the renewed cookies.
+    /// </summary>
     public static SocketActivity? Attach(HttpContext context, RecentActivity recent)
     {
         // IsWebSocketRequest is false until the endpoint's WebSocket middleware has run.
-        if (context.Request.Headers is not { SecWebSocketVersion.Count: > 0, Cookie.Count: > 0 } || context.Response.HasStarted)
+        var headers = context.Request.Headers;
+        var isSocketWithCookie = headers.SecWebSocketVersion.Count > 0 && headers.Cookie.Count > 0;
+        if (!isSocketWithCookie || context.Response.HasStarted)
             return null;
         if (context.Features.Get<SocketActivity>() is { } attached)
             return attached;

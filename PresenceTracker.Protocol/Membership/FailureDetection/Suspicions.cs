@@ -30,8 +30,7 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     /// <summary>Handles an accuser's report that the member did not answer a probe.</summary>
     public void OnSuspectUpdate(Member member, ulong refutation, string accuser, MembershipStep step)
     {
-        var known = member.Record.Refutation;
-        if (refutation < known || (refutation == known && member.State == MemberState.Down))
+        if (member.Overrides(refutation))
             return;
 
         // A member that is suspected at a higher number has refuted every suspicion at a lower one.
@@ -117,7 +116,11 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     // have returned too. Deviation: SWIM §4.1 reports a failure only for a while.
     private void SendMissedFailures(Member member, MembershipStep step)
     {
-        if (!member.MayHaveMissedFailures || !state.GossipsTo(member.Address) || step.Now - member.Since < state.Options.ContactInterval)
+        if (!member.MayHaveMissedFailures || !state.GossipsTo(member.Address))
+            return;
+
+        var sinceRefutation = step.Now - member.Since;
+        if (sinceRefutation < state.Options.ContactInterval)
             return;
 
         member.MayHaveMissedFailures = false;
@@ -171,10 +174,14 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
 
     // A report about a seed (here, a node that announces itself on the Redis server) does not count. In a Redis failover, the witness may
     // have been alone on the previous primary, and so have lost contact with nodes that are alive.
-    private bool IsWitnessed(Member member, string reporter) =>
-        state.Members.TryGet(reporter, out var witness)
-        && state.Outage.IsWitness(witness)
-        && !(state.Addresses.TryGet(member.Address, out var contact) && contact.IsSeed);
+    private bool IsWitnessed(Member member, string reporter)
+    {
+        var isSeed = state.Addresses.TryGet(member.Address, out var contact) && contact.IsSeed;
+        if (isSeed)
+            return false;
+
+        return state.Members.TryGet(reporter, out var witness) && state.Outage.IsWitness(witness);
+    }
 
     private void Begin(Member member, string accuser, MembershipStep step)
     {
@@ -202,7 +209,8 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     private void Schedule(Member member, Suspicion suspicion, MembershipStep step, TimeSpan atLeast = default)
     {
         suspicion.Token = state.Tokens.Next();
-        var left = (suspicion.HasNotifiedSuspect ? suspicion.Deadline : NotifyAt(suspicion)) - step.Now;
+        var due = suspicion.HasNotifiedSuspect ? suspicion.Deadline : NotifyAt(suspicion);
+        var left = due - step.Now;
         step.Schedule(new MembershipTimer.SuspicionOver(suspicion.Token, member.Node), left > atLeast ? left : atLeast);
     }
 }

@@ -48,29 +48,24 @@ internal sealed class ClientActivity(ConnectionContext connection, LiveConnectio
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         // SignalR cancels the read when it gives up on the client. Any other outcome, even a connection reset, comes from the client.
-        var isCanceled = false;
+        var isSignOfLife = true;
         try
         {
             var yielding = live?.Session?.Invoke()?.YieldIfShedAsync();
             if (yielding is not null)
                 await yielding.ConfigureAwait(false);
-            var reading = _input.ReadAsync(cancellationToken);
-            if (!reading.IsCompleted)
-                Pacer?.OnCaughtUp();
-            var result = await reading.ConfigureAwait(false);
-            isCanceled = result.IsCanceled;
-            var wasDelayed = yielding is not null || Pacer?.WasEverPaused == true;
-            if (!wasDelayed || !isCanceled || _isAbortedByServer || _hasDeferredClose)
+
+            var result = await ReadInputAsync(cancellationToken).ConfigureAwait(false);
+            if (!result.IsCanceled)
                 return result;
 
-            // The client has closed the connection during the wait. SignalR would discard its last calls, so cancel the next read instead.
-            _hasDeferredClose = true;
-            _input.CancelPendingRead();
-            return new(result.Buffer, isCanceled: false, isCompleted: false);
+            isSignOfLife = false;
+            var wasDelayed = yielding is not null || Pacer?.WasEverPaused == true;
+            return wasDelayed ? DeferClose(result) : result;
         }
         finally
         {
-            if (!isCanceled)
+            if (isSignOfLife)
                 Volatile.Write(ref _receivedAt, time.GetTimestamp());
         }
     }
@@ -89,4 +84,23 @@ internal sealed class ClientActivity(ConnectionContext connection, LiveConnectio
     }
 
     public override void Complete(Exception? exception = null) => _input.Complete(exception);
+
+    private ValueTask<ReadResult> ReadInputAsync(CancellationToken cancellationToken)
+    {
+        var reading = _input.ReadAsync(cancellationToken);
+        if (!reading.IsCompleted)
+            Pacer?.OnCaughtUp();
+        return reading;
+    }
+
+    // The client has closed the connection while its calls waited. SignalR would discard them, so cancel the next read instead.
+    private ReadResult DeferClose(ReadResult canceled)
+    {
+        if (_isAbortedByServer || _hasDeferredClose)
+            return canceled;
+
+        _hasDeferredClose = true;
+        _input.CancelPendingRead();
+        return new(canceled.Buffer, isCanceled: false, isCompleted: false);
+    }
 }
