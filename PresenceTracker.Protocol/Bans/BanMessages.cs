@@ -30,7 +30,7 @@ internal sealed record BanPublished(BanKey Key, BanValue Value);
 internal sealed record BanRejected;
 
 /// <summary>An input from the node's store, the database in which bans survive a restart.</summary>
-internal abstract record BanStoreInput : IPartMessage
+internal closed record BanStoreInput : IPartMessage
 {
     private BanStoreInput() { }
 

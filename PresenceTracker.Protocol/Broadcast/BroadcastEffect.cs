@@ -1,7 +1,7 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>An action that the broadcast core asks its caller to execute.</summary>
-internal abstract record BroadcastEffect
+internal closed record BroadcastEffect
 {
     private BroadcastEffect() { }
 
@@ -24,7 +24,7 @@ internal abstract record BroadcastEffect
 }
 
 /// <summary>The timers of the broadcast core. Each carries a token, so that the core recognizes a stale timer.</summary>
-internal abstract record BroadcastTimer(ulong Token)
+internal closed record BroadcastTimer(ulong Token)
 {
     /// <summary>It is time to send the batched announcements.</summary>
     public sealed record AnnounceDue(ulong Token) : BroadcastTimer(Token);

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>An input of the broadcast core.</summary>
-internal abstract record BroadcastInput
+internal closed record BroadcastInput
 {
     private BroadcastInput() { }
 

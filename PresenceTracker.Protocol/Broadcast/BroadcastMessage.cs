@@ -2,7 +2,7 @@ namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>A message between the broadcast cores of two nodes. Each subtype is part of the wire format.</summary>
 /// <remarks>The protocol is Plumtree: an eager link carries payloads, and a lazy link only announces their ids.</remarks>
-internal abstract record BroadcastMessage
+internal closed record BroadcastMessage
 {
     private BroadcastMessage() { }
 

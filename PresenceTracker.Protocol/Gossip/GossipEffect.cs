@@ -8,7 +8,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// of a replica's operations. Nodes compare their contexts by exchanging digests, which start with one root hash over all contexts. A push
 /// sends new changes to a peer, and a pull requests missing ones.
 /// </remarks>
-internal abstract record GossipEffect : IPartMessage
+internal closed record GossipEffect : IPartMessage
 {
     private GossipEffect() { }
 
@@ -85,7 +85,7 @@ internal abstract record GossipEffect : IPartMessage
 }
 
 /// <summary>The timers of the gossip core. Each carries a token, so that the core recognizes a stale timer.</summary>
-internal abstract record GossipTimer(ulong Token)
+internal closed record GossipTimer(ulong Token)
 {
     /// <summary>The next digest round.</summary>
     public sealed record Round(ulong Token) : GossipTimer(Token);

@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// and a context is the sequence number up to which a shard has applied it. Nodes push new changes, compare digests (summaries of their
 /// contexts) in periodic rounds, and pull the changes that they lack.
 /// </summary>
-internal abstract record GossipInput : IPartMessage
+internal closed record GossipInput : IPartMessage
 {
     private GossipInput() { }
 

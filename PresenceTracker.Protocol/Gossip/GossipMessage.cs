@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// compare their contexts in ever more detail: <c>DigestRoot</c>, then <c>DigestBuckets</c>, then <c>DigestContexts</c> in both directions,
 /// unless <c>DigestEqual</c> ends the comparison early. A node that turns out to be behind then fetches the changes with a <c>Pull</c>.
 /// </remarks>
-internal abstract record GossipMessage
+internal closed record GossipMessage
 {
     private GossipMessage() { }
 

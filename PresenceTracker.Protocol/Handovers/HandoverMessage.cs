@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Handovers;
 
 /// <summary>A message of a <see cref="LeaseHandover"/>, between a shard of the stopping node and the same shard of a peer.</summary>
 /// <remarks><see cref="PeerCatchUp"/> and <see cref="ReplicationWaits"/> also use an empty offer and its answer.</remarks>
-internal abstract record HandoverMessage : LeaseMessage
+internal closed record HandoverMessage : LeaseMessage
 {
     private HandoverMessage(int shard) => Shard = shard;
 

@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Leases;
 /// <summary>Asks the holder of one lease to renew it, to update its presence, or to end it. A duplicate call is harmless.</summary>
 /// <param name="Id">The presence that the lease owns.</param>
 /// <remarks>A lease is a presence that expires unless it is renewed, and its holder is the node that tracks it.</remarks>
-internal abstract record LeaseCall(PresenceId Id)
+internal closed record LeaseCall(PresenceId Id)
 {
     // The wire size of field tags, lengths, the duration and the times, rounded up. See the wire schema.
     private const int EncodedOverheadBytes = 64;

@@ -7,7 +7,7 @@ namespace PresenceTracker.Protocol.Leases;
 /// A lease is a presence that expires unless it is renewed. The core sends requests to renew or end one to its holder, the node that tracks
 /// it, and serves such requests from other nodes.
 /// </remarks>
-internal abstract record LeaseEffect
+internal closed record LeaseEffect
 {
     private LeaseEffect() { }
 

@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Leases;
 /// An input to <see cref="LeaseCore"/>, which sends requests to the node that tracks a presence (its holder), and serves those of other
 /// nodes. Most renew or end a lease: a presence that expires unless it is renewed. The set of subtypes is closed.
 /// </summary>
-internal abstract record LeaseInput : IPartMessage
+internal closed record LeaseInput : IPartMessage
 {
     private LeaseInput() { }
 

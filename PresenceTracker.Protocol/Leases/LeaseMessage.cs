@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Leases;
 
 /// <summary>A request to the node that tracks some presences (their holder), or its answer.</summary>
 /// <remarks>The wire format has exactly these, and the kinds of <see cref="Handovers.HandoverMessage"/>.</remarks>
-internal abstract record LeaseMessage
+internal closed record LeaseMessage
 {
     private protected LeaseMessage() { }
 

@@ -22,7 +22,7 @@ internal readonly record struct ActiveLogin(
 );
 
 /// <summary>An input of <see cref="LoginsPart"/>, the state machine that limits the concurrent logins of each key.</summary>
-internal abstract record LoginInput : IPartMessage
+internal closed record LoginInput : IPartMessage
 {
     private LoginInput() { }
 
@@ -40,7 +40,7 @@ internal abstract record LoginInput : IPartMessage
 }
 
 /// <summary>An action that <see cref="LoginsPart"/> requests.</summary>
-internal abstract record LoginEffect
+internal closed record LoginEffect
 {
     private LoginEffect() { }
 

@@ -46,7 +46,7 @@ internal sealed class ClusterPeers(string self)
 }
 
 /// <summary>A membership change that the surrounding Akka.Cluster reports.</summary>
-internal abstract record ClusterChange
+internal closed record ClusterChange
 {
     private ClusterChange() { }
 

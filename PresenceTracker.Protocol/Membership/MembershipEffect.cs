@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// A node id has an address and an incarnation: a process id and a start counter, which orders the processes at that address. Seeds are the
 /// addresses to contact at startup. An epoch is one run of a shard, which restarts in the next epoch after a crash.
 /// </summary>
-internal abstract record MembershipEffect : IPartMessage
+internal closed record MembershipEffect : IPartMessage
 {
     private MembershipEffect() { }
 
@@ -20,7 +20,7 @@ internal abstract record MembershipEffect : IPartMessage
     public sealed record ScheduleTimer(MembershipTimer Timer, TimeSpan After) : MembershipEffect;
 
     /// <summary>A node that was unknown, removed or down is up.</summary>
-    public abstract record NodeLive(NodeRecord Node) : MembershipEffect;
+    public closed record NodeLive(NodeRecord Node) : MembershipEffect;
 
     /// <summary>A node is seen for the first time, or again after its removal. Its state starts empty.</summary>
     public sealed record NodeUp(NodeRecord Node) : NodeLive(Node);
@@ -91,7 +91,7 @@ internal abstract record MembershipEffect : IPartMessage
 
 /// <summary>A timer of the core. The caller passes it back unchanged when it is due.</summary>
 /// <param name="Token">Distinguishes the pending timer from an older one.</param>
-internal abstract record MembershipTimer(ulong Token)
+internal closed record MembershipTimer(ulong Token)
 {
     /// <summary>A protocol period is over. The core evaluates the period's probes and sends the next ones.</summary>
     public sealed record PeriodOver(ulong Token) : MembershipTimer(Token);

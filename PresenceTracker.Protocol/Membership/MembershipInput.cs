@@ -1,7 +1,7 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>An input of the membership core.</summary>
-internal abstract record MembershipInput : IPartMessage
+internal closed record MembershipInput : IPartMessage
 {
     private MembershipInput() { }
 

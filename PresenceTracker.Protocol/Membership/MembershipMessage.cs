@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// An incarnation is one run of a process at an address, ordered by its start counter. The refutation is a number that a node raises to
 /// show that it is alive.
 /// </remarks>
-internal abstract record MembershipMessage
+internal closed record MembershipMessage
 {
     private MembershipMessage() { }
 

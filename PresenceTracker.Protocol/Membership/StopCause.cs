@@ -1,7 +1,7 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>Why a node cannot be part of its cluster.</summary>
-internal abstract record StopCause
+internal closed record StopCause
 {
     private StopCause() { }
 

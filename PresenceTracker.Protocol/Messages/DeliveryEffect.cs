@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Messages;
 /// The caller gives each request (a <see cref="DeliveryInput"/>) a <c>Number</c>, which the answer repeats. A message can be addressed to
 /// groups, such as the listeners of a topic. Readers are this node's subscribers, which queue the delivered messages.
 /// </remarks>
-internal abstract record DeliveryEffect
+internal closed record DeliveryEffect
 {
     private DeliveryEffect() { }
 

@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Messages;
 /// Messages travel to each peer in a stream: a numbered sequence of acknowledged frames. A group is the hash of a name, such as a topic,
 /// and its members are its subscribers. The caller gives each request a <c>Number</c>, which the effect that answers it repeats.
 /// </remarks>
-internal abstract record DeliveryInput : IPartMessage
+internal closed record DeliveryInput : IPartMessage
 {
     private DeliveryInput() { }
 

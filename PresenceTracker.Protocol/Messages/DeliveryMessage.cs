@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Messages;
 /// A node numbers the frames that it sends to a peer within a stream. It begins a new stream when it gives up on the frames in flight. The
 /// peer accepts the frames of the latest stream in order, without gaps or duplicates.
 /// </remarks>
-internal abstract record DeliveryMessage
+internal closed record DeliveryMessage
 {
     private DeliveryMessage() { }
 

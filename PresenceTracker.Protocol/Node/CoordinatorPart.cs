@@ -202,7 +202,7 @@ internal sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
 }
 
 /// <summary>A message to the coordinator. The coordinator also accepts effects of the protocol state machines.</summary>
-internal abstract record CoordinatorMessage : IPartMessage
+internal closed record CoordinatorMessage : IPartMessage
 {
     private CoordinatorMessage() { }
 
@@ -217,7 +217,7 @@ internal abstract record CoordinatorMessage : IPartMessage
 }
 
 /// <summary>A command from the coordinator to the actor or simulator that runs it.</summary>
-internal abstract record CoordinatorEffect
+internal closed record CoordinatorEffect
 {
     private CoordinatorEffect() { }
 

@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Node;
 
 /// <summary>A message to <see cref="OwnersPart"/>, which ends presences when their owner (an actor, lease or connection) is gone.</summary>
 /// <remarks>Shards store the presences. OwnersPart copies this node's, to restore a crashed shard in its next run (epoch).</remarks>
-internal abstract record OwnerMessage : IPartMessage
+internal closed record OwnerMessage : IPartMessage
 {
     private OwnerMessage() { }
 

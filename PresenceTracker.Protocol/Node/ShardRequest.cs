@@ -23,7 +23,7 @@ internal class ShardRequest(ImmutableArray<WriteOperation> operations, bool mayB
 }
 
 /// <summary>Why a shard has not executed a request.</summary>
-internal abstract record RequestFault
+internal closed record RequestFault
 {
     private RequestFault() { }
 

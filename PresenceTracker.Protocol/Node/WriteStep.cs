@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>A step of <see cref="WriteSteps"/>.</summary>
-internal abstract record WriteStep
+internal closed record WriteStep
 {
     private WriteStep() { }
 

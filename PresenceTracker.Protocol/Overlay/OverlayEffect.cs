@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Overlay;
 /// <remarks>
 /// The overlay (HyParView) links each node to a few neighbors. In a shuffle, two nodes exchange candidates for new neighbors.
 /// </remarks>
-internal abstract record OverlayEffect
+internal closed record OverlayEffect
 {
     private OverlayEffect() { }
 
@@ -35,7 +35,7 @@ internal abstract record OverlayEffect
 }
 
 /// <summary>The timers of the overlay core. Each carries a token, so that the core recognizes a stale timer.</summary>
-internal abstract record OverlayTimer(ulong Token)
+internal closed record OverlayTimer(ulong Token)
 {
     /// <summary>Fires every <see cref="OverlayOptions.ShufflePeriod"/>, for the next shuffle and the other periodic work.</summary>
     public sealed record ShuffleDue(ulong Token) : OverlayTimer(Token);

@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Overlay;
 /// <remarks>
 /// The overlay follows the HyParView paper: each node links to a few neighbors, and keeps replacements in its passive view.
 /// </remarks>
-internal abstract record OverlayInput
+internal closed record OverlayInput
 {
     private OverlayInput() { }
 

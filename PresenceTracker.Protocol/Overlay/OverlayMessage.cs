@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Overlay;
 /// The protocol is HyParView: a node's active view holds its neighbors (the nodes it has links to), and its passive view holds possible
 /// replacements. A reply repeats the <c>Token</c> of its request.
 /// </remarks>
-internal abstract record OverlayMessage
+internal closed record OverlayMessage
 {
     private OverlayMessage() { }
 

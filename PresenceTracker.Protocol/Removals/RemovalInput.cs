@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Leases;
 namespace PresenceTracker.Protocol.Removals;
 
 /// <summary>A local message to <see cref="RemovalsPart"/>.</summary>
-internal abstract record RemovalInput
+internal closed record RemovalInput
 {
     private RemovalInput() { }
 

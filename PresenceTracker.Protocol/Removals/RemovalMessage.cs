@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Removals;
 
 /// <summary>A message between the <see cref="RemovalsPart"/> of two nodes. Each node numbers its own removals from 1.</summary>
 /// <param name="Clock">The sender's lease clock.</param>
-internal abstract record RemovalMessage(ulong First, LeaseStamp Clock) : LeaseMessage
+internal closed record RemovalMessage(ulong First, LeaseStamp Clock) : LeaseMessage
 {
     public const int RecordsMax = 200;
 

@@ -259,7 +259,6 @@ internal sealed class ReplicationCore
             WriteOperation.Refresh refresh => Set.Refresh(refresh.Id, refresh.Ref),
             WriteOperation.Untrack untrack => Untrack(untrack),
             WriteOperation.Disconnect disconnect => Disconnect(disconnect, now),
-            _ => throw new InvariantViolationException($"{operation.GetType()} is not a write operation."),
         };
 
     private TrackResult Untrack(WriteOperation.Untrack untrack)

@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// The core is the state machine, without I/O, that holds one shard (a share of the topics). An epoch is one run of a shard, until it
 /// restarts. A replica is the data that one epoch on one node writes. A lease is a presence that expires unless it is renewed.
 /// </remarks>
-internal abstract record ReplicationEffect : IPartMessage
+internal closed record ReplicationEffect : IPartMessage
 {
     private ReplicationEffect() { }
 
@@ -70,7 +70,7 @@ internal abstract record ReplicationEffect : IPartMessage
 }
 
 /// <summary>The timers of the replication core. Each carries a token, so that the core can recognize a stale timer.</summary>
-internal abstract record ReplicationTimer(ulong Token)
+internal closed record ReplicationTimer(ulong Token)
 {
     /// <summary>The batched local changes must be sent to the peers.</summary>
     public sealed record FlushDue(ulong Token) : ReplicationTimer(Token);

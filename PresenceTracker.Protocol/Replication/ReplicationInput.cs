@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>An input of <see cref="ReplicationCore"/>, the state machine of one shard's presences, which answers with effects.</summary>
 /// <remarks>An epoch is one run of a shard. After a crash, the next epoch asks for its local presences and the live nodes again.</remarks>
-internal abstract record ReplicationInput : IPartMessage
+internal closed record ReplicationInput : IPartMessage
 {
     private ReplicationInput() { }
 

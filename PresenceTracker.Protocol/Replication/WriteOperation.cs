@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// hold it. <c>Ref</c> is the unique id that the new version of the presence gets. The leave grace is how long a presence stays listed
 /// after its connection is lost.
 /// </remarks>
-internal abstract record WriteOperation(PresenceId Id)
+internal closed record WriteOperation(PresenceId Id)
 {
     /// <summary>The prefix of the id of every owner that is a lease.</summary>
     public const string LeasePrefix = "lease:";

@@ -2,7 +2,7 @@ namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>An action that the caller of <see cref="ReportingCore"/> must execute. The set of subtypes is closed.</summary>
 /// <remarks>A reporter is a node that sends events to the receiver, a webhook or handler that the cluster shares.</remarks>
-internal abstract record ReportingEffect
+internal closed record ReportingEffect
 {
     private ReportingEffect() { }
 

@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// An input of the <see cref="ReportingCore"/>, the state machine with which a node (a reporter) sends its share of the joins and leaves to
 /// a webhook or handler. <see cref="Started"/> comes first, then changes, ticks and the answers to the core's effects, in any order.
 /// </summary>
-internal abstract record ReportingInput
+internal closed record ReportingInput
 {
     private ReportingInput() { }
 

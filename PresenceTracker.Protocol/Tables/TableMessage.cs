@@ -7,7 +7,7 @@ namespace PresenceTracker.Protocol.Tables;
 /// <summary>
 /// A message between the copies of a replicated table on two nodes. Each subtype is part of the wire format.
 /// </summary>
-internal abstract record TableMessage
+internal closed record TableMessage
 {
     private TableMessage() { }
 

@@ -289,6 +289,5 @@ internal sealed class TopologyCore
             ),
             BroadcastEffect.Deliver deliver => new TopologyEffect.Deliver(deliver.Id.Origin, deliver.From, deliver.Payload),
             BroadcastEffect.ReportViolation(var violation, var from) => new TopologyEffect.ReportBroadcast(violation, from),
-            _ => throw new InvariantViolationException($"{effect.GetType()} is not a broadcast effect."),
         };
 }

@@ -7,7 +7,7 @@ namespace PresenceTracker.Protocol.Topology;
 /// An action that <see cref="TopologyCore"/> asks its caller to execute. That state machine decides whether this node talks to all others
 /// (full mesh) or, in a large cluster, only to a few neighbors (the overlay), which forward its broadcasts to all nodes.
 /// </summary>
-internal abstract record TopologyEffect
+internal closed record TopologyEffect
 {
     private TopologyEffect() { }
 
@@ -40,7 +40,7 @@ internal abstract record TopologyEffect
 }
 
 /// <summary>A timer of the core. The caller passes it back unchanged when it is due.</summary>
-internal abstract record TopologyTimer
+internal closed record TopologyTimer
 {
     private TopologyTimer() { }
 

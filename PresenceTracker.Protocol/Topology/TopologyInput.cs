@@ -8,7 +8,7 @@ namespace PresenceTracker.Protocol.Topology;
 /// An input of <see cref="TopologyCore"/>, the state machine that decides whether this node talks to all others or, in a large cluster, to
 /// a few neighbors. It runs two more: the overlay core chooses the neighbors, and the broadcast core spreads payloads through them.
 /// </summary>
-internal abstract record TopologyInput : IPartMessage
+internal closed record TopologyInput : IPartMessage
 {
     private TopologyInput() { }
 

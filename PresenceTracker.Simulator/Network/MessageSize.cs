@@ -54,7 +54,6 @@ internal static class MessageSize
             GossipMessage.PullReply reply => NumberBytes
                 + FlagBytes
                 + (reply.Changes is { } changes ? ChangesSize.Of(changes) : ReplicaBytes(reply.Replica)),
-            _ => throw new InvalidOperationException($"No size is defined for the message {message.GetType().Name}."),
         };
 
     public static int Of(NodeId sender, OverlayMessage message) =>
@@ -101,7 +100,6 @@ internal static class MessageSize
             MembershipMessage.Announcement announcement => ProbeBytes(announcement.Self, announcement.Updates),
             MembershipMessage.Leaving leaving => NodeBytes(leaving.Node),
             MembershipMessage.RemovalNotice notice => NodeBytes(notice.Node) + NumberBytes,
-            _ => throw new InvalidOperationException($"No size is defined for the message {message.GetType().Name}."),
         };
 
     // The two numbers are the probe's token and the digest's root hash.

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Simulator.Nodes;
 
 /// <summary>A message in flight from a component of one node, such as its gossip, to the same component of another.</summary>
-internal abstract record Envelope(SimulatedNode From, Part To)
+internal closed record Envelope(SimulatedNode From, Part To)
 {
     /// <summary>Returns the message as the receiver would decode it: equal, but with copies of the sender's presences.</summary>
     public virtual Envelope Copy() => this;

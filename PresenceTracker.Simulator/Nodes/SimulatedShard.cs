@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace PresenceTracker.Simulator.Nodes;
 
 /// <summary>Runs one shard, keeps what it publishes for readers, and injects its crashes.</summary>
@@ -115,8 +117,7 @@ internal sealed class SimulatedShard : SimulatedPart
             if (endsSuspicion)
                 Record(message);
         }
-        catch (Exception crash)
-            when (crash is PlantedCrashException || (crash is NullReferenceException && _plannedCrash == CrashPoint.Request))
+        catch (Exception crash) when (IsPlanted(crash))
         {
             Node.Cluster.Coverage.Add($"crash of a shard: {_plannedCrash}");
             Node.Cluster.Coverage.Add(FaultKind.ShardCrash);
@@ -257,6 +258,15 @@ internal sealed class SimulatedShard : SimulatedPart
         View.Publish(batch);
         Tell(Part.Publisher, batch);
     }
+
+    // An unreadable request has a null operation, which the shard either dereferences or fails to match.
+    private bool IsPlanted(Exception crash) =>
+        crash switch
+        {
+            PlantedCrashException => true,
+            NullReferenceException or SwitchExpressionException => _plannedCrash == CrashPoint.Request,
+            _ => false,
+        };
 
     private enum CrashPoint
     {

@@ -130,7 +130,6 @@ internal sealed class PresenceSupervisor(NodeRuntime runtime, ImmutableArray<IDi
                 new ClusterMismatchException(setting, expected, actual, peer),
             StopCause.AddressTaken(var address) => () => new AddressTakenException(address),
             StopCause.Expelled(var address) => () => new RemovedFromClusterException(address),
-            _ => throw new InvalidOperationException($"Unknown stop cause {cause.GetType().Name}."),
         };
 
     private static Func<TrackerStoppedException> ExceptionForCrash(IActorRef actor, Exception cause) =>

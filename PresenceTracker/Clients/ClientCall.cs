@@ -5,7 +5,7 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Clients;
 
 /// <summary>A request to the cluster from a program outside it, with the completion that the caller awaits.</summary>
-internal abstract record ClientCall
+internal closed record ClientCall
 {
     /// <summary>The reason with which calls fail once the client is being disposed.</summary>
     public const string DisposedReason = TrackerStoppedException.ClientDisposedReason;

@@ -5,7 +5,7 @@ namespace PresenceTracker.Messages;
 /// on a channel. On a starting node, <c>Send</c> and <c>Find</c> would miss recipients, so they wait for <c>Synced</c>, and then until the
 /// nodes of <c>Expect</c> are up or <c>MembersOverdue</c> arrives. Answers are empty, except those of <c>Find</c> and <c>Barrier</c>.
 /// </summary>
-internal abstract record DeliveryCommand
+internal closed record DeliveryCommand
 {
     private DeliveryCommand() { }
 

@@ -8,7 +8,7 @@ namespace PresenceTracker.Wire;
 /// A message between a <see cref="PresenceClient"/> and a node's gateway. The client recovers from lost messages by retrying. The type
 /// names match those in presence.proto.
 /// </summary>
-internal abstract record ClientMessage
+internal closed record ClientMessage
 {
     private ClientMessage() { }
 

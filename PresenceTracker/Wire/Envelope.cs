@@ -17,7 +17,7 @@ namespace PresenceTracker.Wire;
 /// <c>From</c> is the sender in its current incarnation. Dead letters are suppressed because lost nodes are contacted repeatedly.
 /// Akka need not verify serialization, because envelopes are known to be serializable.
 /// </remarks>
-internal abstract record Envelope : IDeadLetterSuppression, INoSerializationVerificationNeeded
+internal closed record Envelope : IDeadLetterSuppression, INoSerializationVerificationNeeded
 {
     /// <summary>
     /// The receiver's traffic counters. They travel with the envelope, because only the serializer knows the encoded length. The sender

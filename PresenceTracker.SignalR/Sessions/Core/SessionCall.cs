@@ -6,7 +6,7 @@ namespace PresenceTracker.SignalR.Sessions.Core;
 /// <c>Change</c>: the next spec, what to ask the application's authorizer, and what to write to the tracker. A plan of just the current
 /// spec does nothing. An answer of the authorizer is valid for one <c>Epoch</c>, which a new token, a ban or a reauthorization ends.
 /// </summary>
-internal abstract record SessionCall
+internal closed record SessionCall
 {
     /// <summary>Identifies the caller that awaits the reply; null for a call that the session makes itself.</summary>
     public object? ReplyTo { get; set; }

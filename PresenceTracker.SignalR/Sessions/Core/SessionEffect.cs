@@ -9,11 +9,11 @@ namespace PresenceTracker.SignalR.Sessions.Core;
 /// An attempt is one try to change a slot. It takes those of these steps that it needs: Authorize (asks the application), LoadHiddenKeys,
 /// Prepare, Write, a Cleanup for each feed or presence that it replaces, StartFeed, and Reply.
 /// </summary>
-internal abstract record SessionEffect
+internal closed record SessionEffect
 {
     /// <summary>Runs application code, which can block. It can start late, and always reports one result to the state machine.</summary>
     /// <param name="Call">The client's call that waits for it, if any.</param>
-    public abstract record Work(SessionCall? Call) : SessionEffect;
+    public closed record Work(SessionCall? Call) : SessionEffect;
 
     public sealed record LoadHiddenKeys(int Epoch, SessionCall? Call) : Work(Call); // The users who must appear offline to the client.
 
@@ -32,7 +32,7 @@ internal abstract record SessionEffect
     public sealed record StartFeed(ITopicFollower Feed) : SessionEffect;
 
     /// <summary>Ends something, or notifies the client. The slot's next feed, reply or notice waits until it has completed.</summary>
-    public abstract record Cleanup(Slot Slot) : SessionEffect;
+    public closed record Cleanup(Slot Slot) : SessionEffect;
 
     /// <summary>Mutes the feed at once. It is done when no write for the feed is in progress.</summary>
     public sealed record StopFeed(Slot Slot, ITopicFollower Feed) : Cleanup(Slot);

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Configuration.Hocon;
 
 /// <summary>A value in the syntax tree of a HOCON text.</summary>
-internal abstract record HoconNode;
+internal closed record HoconNode;
 
 internal sealed record TextNode(string Text) : HoconNode;
 
