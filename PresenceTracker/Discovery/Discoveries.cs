@@ -1,4 +1,3 @@
-using DnsClient;
 using PresenceTracker.Configuration;
 
 namespace PresenceTracker.Discovery;
@@ -13,9 +12,7 @@ internal static class Discoveries
         var context = new DiscoveryContext(self, WireLimits.NodesMax, ClockSetup.SystemClockOf(system));
         foreach (var name in settings.DiscoveryDns.Distinct(StringComparer.Ordinal))
         {
-            yield return SrvName.IsValid(name)
-                ? new SrvDiscovery(name, new LookupClient(new LookupClientOptions { UseCache = false }), context)
-                : new DnsDiscovery(name, context);
+            yield return SrvName.IsValid(name) ? new SrvDiscovery(name, nameServers: [], context) : new DnsDiscovery(name, context);
         }
 
         if (settings.DiscoveryFile is { } file)

@@ -1,11 +1,12 @@
-using DnsClient;
+using System.Net;
+using System.Net.Sockets;
 
 namespace PresenceTracker.Discovery;
 
 /// <summary>Discovers nodes and their ports from DNS SRV records (RFC 2782), such as those of a Kubernetes headless service.</summary>
 /// <param name="service">As <c>_service._proto.name</c>.</param>
-/// <param name="dns">The client for SRV queries, which .NET's resolver does not support.</param>
-internal sealed class SrvDiscovery(string service, ILookupClient dns, DiscoveryContext context) : IDiscovery
+/// <param name="nameServers">Empty for those of the operating system.</param>
+internal sealed class SrvDiscovery(string service, IPEndPoint[] nameServers, DiscoveryContext context) : IDiscovery
 {
     public string Name { get; } = $"the service {service}";
 
@@ -13,26 +14,22 @@ internal sealed class SrvDiscovery(string service, ILookupClient dns, DiscoveryC
 
     public async Task<DiscoveryResult> PollAsync(CancellationToken cancellation)
     {
-        string[] nodes;
+        DnsResult<SrvRecord> answer;
         try
         {
-            var answer = await dns.QueryAsync(service, QueryType.SRV, cancellationToken: cancellation).ConfigureAwait(false);
-            var targets = answer.Answers.SrvRecords().Select(record => $"{record.Target.Value.TrimEnd('.')}:{record.Port}");
-            nodes = [.. targets.Select(target => target.ToLowerInvariant()).Order(StringComparer.Ordinal)];
+            using var resolver = new DnsResolver(new DnsResolverOptions { Servers = nameServers });
+            answer = await resolver.ResolveSrvAsync(service, cancellation).ConfigureAwait(false);
         }
-        catch (ArgumentException)
+        catch (Exception failure) when (IsLookupFailure(failure))
         {
-            // DnsClient looks for name servers on each query, and throws this exception if it finds none.
-            return DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, "no name server is configured");
-        }
-        catch (Exception failure) when (failure is DnsResponseException or DnsResponseParseException or DnsXidMismatchException)
-        {
-            return DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, $"no name server responded: {failure.Message}");
+            return DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, $"its query failed: {failure.Message}");
         }
 
+        var targets = answer.Records.Select(record => $"{record.Target.TrimEnd('.')}:{record.Port}");
+        var nodes = targets.Select(target => target.ToLowerInvariant()).Order(StringComparer.Ordinal).ToArray();
         if (nodes.Length == 0)
         {
-            return DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, "it has no SRV records");
+            return DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, $"it has no SRV records (response code {answer.ResponseCode})");
         }
 
         var overLimit = DiscoveryFault.IfOverLimit(context.CountMax, nodes.Length, "records");
@@ -46,4 +43,8 @@ internal sealed class SrvDiscovery(string service, ILookupClient dns, DiscoveryC
         var found = await Task.WhenAll(valid.Select(node => new DnsDiscovery(node, context).PollAsync(cancellation))).ConfigureAwait(false);
         return DiscoveryResult.Of(found, overLimit);
     }
+
+    // The last two are for a name that cannot be encoded, and for a system whose name servers cannot be read.
+    private static bool IsLookupFailure(Exception failure) =>
+        failure is TimeoutException or SocketException or IOException or InvalidDataException or ArgumentException or NotSupportedException;
 }

@@ -1,9 +1,8 @@
-using DnsClient;
 using PresenceTracker.Discovery;
 
 namespace PresenceTracker.Tests.Library.Discovery;
 
-/// <summary>SRV discovery against a fake DNS server.</summary>
+/// <summary>SRV discovery against a fake DNS server. On Windows, the resolver can only query port 53.</summary>
 public sealed class SrvDiscoveryTests : IDisposable
 {
     private const string Service = "_node._tcp.presence.example";
@@ -12,7 +11,7 @@ public sealed class SrvDiscoveryTests : IDisposable
 
     public void Dispose() => _server.Dispose();
 
-    [Theory]
+    [LinuxTheory]
     [InlineData("10.0.0.9:4053", "10.0.0.1:4053", "10.0.0.2:4054")]
     [InlineData("pod-9.presence.example:4053", "pod-1.presence.example:4053", "pod-2.presence.example:4054")]
     public async Task Each_poll_queries_the_records_and_returns_addresses_in_the_advertised_form(string self, string first, string second)
@@ -26,12 +25,16 @@ public sealed class SrvDiscoveryTests : IDisposable
         Assert.Equal([Service, Service], _server.Queries);
     }
 
-    [Theory]
+    [LinuxTheory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Missing_records_or_name_servers_report_an_error_and_no_result(bool hasServer)
     {
-        var result = await Create("10.0.0.9:4053", hasServer).PollAsync(CancellationToken.None);
+        var discovery = Create("10.0.0.9:4053");
+        if (!hasServer)
+            _server.Dispose();
+
+        var result = await discovery.PollAsync(CancellationToken.None);
 
         Assert.Null(result.Addresses);
         Assert.Equal((DiscoveryFaultKind.Unresolved, 1), Assert.Single(result.Faults.Select(fault => (fault.Kind, fault.Count))));
@@ -50,15 +53,12 @@ public sealed class SrvDiscoveryTests : IDisposable
     [InlineData("", false)]
     public void Only_well_formed_SRV_names_are_valid(string name, bool isService) => Assert.Equal(isService, SrvName.IsValid(name));
 
-    private SrvDiscovery Create(string self, bool hasServer = true)
+    private SrvDiscovery Create(string self)
     {
-        var options = hasServer ? new LookupClientOptions(_server.Address) : new LookupClientOptions();
-        options.AutoResolveNameServers = false;
-        options.UseCache = false;
         var context = new DiscoveryContext(self, CountMax: 9, TimeProvider.System)
         {
             ResolveAsync = (host, _) => Task.FromResult<IPAddress[]>([IPAddress.Parse($"10.0.0.{host["pod-".Length]}")]),
         };
-        return new SrvDiscovery(Service, new LookupClient(options), context);
+        return new SrvDiscovery(Service, [_server.Address], context);
     }
 }
