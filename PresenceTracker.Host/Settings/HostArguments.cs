@@ -142,9 +142,9 @@ internal static partial class HostArguments
 
     public static string HelpText()
     {
-        var options = HostOption.All.Select(option =>
-            $"  {option.Argument + " " + option.Value, -40} {option.Text.Split(". ", 2)[0]} (default: {option.Default})"
-        );
+        var options = HostOption
+            .All.Where(option => !option.TunesProtocol)
+            .Select(option => $"  {option.Argument + " " + option.Value, -40} {option.Text.Split(". ", 2)[0]} (default: {option.Default})");
         return $"""
             {HostProgram.Name}: a standalone presence server.
 
@@ -155,6 +155,7 @@ internal static partial class HostArguments
             You can also set an option as an environment variable ({HostOption.NodePort.Variable}=4053), or in the "{HostOption.Section}" section of
             appsettings.json next to the program ("{HostOption.NodePort.Name}": 4053). Arguments override the environment, which overrides the file.
             Durations need a unit, {TimeText.Forms}. Separate list items with commas, or use a JSON array.
+            The options that tune the protocol between nodes are in docs/internals/tuning.md.
 
             To print a user token that is signed with --jwt-secret, run:
               {TokenCommand.Usage}

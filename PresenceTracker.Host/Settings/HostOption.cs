@@ -74,7 +74,7 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
             + "Set a connection string that has a password in the environment",
         [Config] = "Settings file in HOCON, or in the format of `appsettings.json`. Use `config/large-cluster.conf` for more than 50 nodes",
         [Store] =
-            "SQLite file or PostgreSQL database that keeps bans and last-seen times across restarts, or `none`. "
+            "SQLite file or PostgreSQL database that keeps bans and last-seen times across restarts, or `none`, which implies `--allow-bans-without-store`. "
             + "Set a connection string that has a password in the environment",
         [ApiKey] =
             "API key required for HTTP requests and client connections that have no user token (`--jwt-secret`). "
@@ -168,6 +168,12 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
 
     /// <summary>Whether it holds the old value of a secret during a rotation. It is empty the rest of the time.</summary>
     public bool IsPreviousSecret => Name is "previous-token" or "previous-api-key" or "previous-webhook-secret";
+
+    /// <summary>Whether it tunes the protocol. Such options are listed only in docs/internals/tuning.md.</summary>
+    public bool TunesProtocol =>
+        Default == "preset"
+        || Name.StartsWith("gossip.", StringComparison.Ordinal)
+        || Name is "flush-window" or "operation-log-size" or "overlay.full-mesh-limit";
 
     /// <summary>The argument and the environment variable that set this option, for use in error messages.</summary>
     public string Spellings => $"{Argument} or {Variable}";

@@ -354,22 +354,23 @@ public sealed class HostArgumentsTests
     }
 
     /// <summary>After you change an option, copy the table from the failure message into the manual.</summary>
-    [Fact]
-    public void The_manual_and_the_help_list_every_option()
+    [Theory]
+    [InlineData("docs/reference/configuration.md", false)]
+    [InlineData("docs/internals/tuning.md", true)]
+    public void The_manual_lists_every_option_and_the_help_omits_those_of_the_protocol(string path, bool tunesProtocol)
     {
-        var rows = HostOption
-            .All.Select(option => $"| `{string.Join(' ', option.Argument, option.Value).Trim()}` | {option.Default} | {option.Text} |")
+        var options = HostOption.All.Where(option => option.TunesProtocol == tunesProtocol).ToList();
+        var rows = options
+            .Select(option => $"| `{string.Join(' ', option.Argument, option.Value).Trim()}` | {option.Default} | {option.Text} |")
             .ToList();
-        var page = Repository
-            .Read("docs", "reference", "configuration.md")
-            .Split('\n')
-            .SkipWhile(line => !line.StartsWith("| Option |", StringComparison.Ordinal));
+        var page = Repository.Read(path).Split('\n').SkipWhile(line => !line.StartsWith("| Option |", StringComparison.Ordinal));
 
         Assert.True(
             rows.SequenceEqual(page.Skip(2).TakeWhile(line => line.StartsWith('|'))),
             "the table must be:\n" + string.Join('\n', rows)
         );
-        Assert.All(HostOption.All, option => Assert.Contains($"  {option.Argument} ", HostArguments.HelpText(), StringComparison.Ordinal));
+        var help = HostArguments.HelpText();
+        Assert.All(options, option => Assert.Equal(!tunesProtocol, help.Contains($"  {option.Argument} ", StringComparison.Ordinal)));
     }
 
     [Fact]
