@@ -1,7 +1,12 @@
+using Microsoft.AspNetCore.Authentication;
+using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Identity;
 using Microsoft.Playwright;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.Tests.SignalR.Access;
 
 namespace PresenceTracker.EndToEndTests.Browser;
 
@@ -10,6 +15,17 @@ public sealed class CookieOriginPageTests(Chromium chromium) : IClassFixture<Chr
 {
     private const string Opens = """
         url => new Promise(resolve => Object.assign(new WebSocket(url), { onopen: () => resolve(true), onerror: () => resolve(false) }))
+        """;
+
+    private const string Connects = """
+        url => new Promise(resolve => Object.assign(new WebSocket(url), {
+          onopen() {
+            window.received = "";
+            this.send('{"protocol":"json","version":1}\u001e');
+            this.send('{"type":1,"invocationId":"1","target":"GetPresenceUserId","arguments":[]}\u001e');
+          },
+          onmessage: event => (window.received += event.data).includes("ann") && resolve(),
+        }))
         """;
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -75,15 +91,6 @@ public sealed class CookieOriginPageTests(Chromium chromium) : IClassFixture<Chr
     [BrowserFact]
     public async Task A_new_password_closes_the_WebSocket_of_an_idle_page()
     {
-        const string Connects = """
-            url => new Promise(resolve => Object.assign(new WebSocket(url), {
-              onopen() {
-                this.send('{"protocol":"json","version":1}\u001e');
-                this.send('{"type":1,"invocationId":"1","target":"GetPresenceUserId","arguments":[]}\u001e');
-              },
-              onmessage: event => (window.received += event.data).includes("ann") && resolve(),
-            }))
-            """;
         await using var app = await SignInApp.StartAsync(SignInSetup.None, "http://127.0.0.1:0", services =>
             services.Configure<PresenceHubOptions>(options => options.CookieRevalidationInterval = TimeSpan.FromSeconds(4))
         );
@@ -94,6 +101,66 @@ public sealed class CookieOriginPageTests(Chromium chromium) : IClassFixture<Chr
         app.Advance(4);
 
         await page.WaitForFunctionAsync("() => window.received.includes('no longer accepts the sign-in')");
+    }
+
+    [BrowserFact]
+    public async Task A_page_of_another_origin_connects_with_a_token_beside_the_cookie_but_not_without_it()
+    {
+        var cookieOrToken = new AuthorizationPolicyBuilder(IdentityConstants.ApplicationScheme, "token").RequireAuthenticatedUser().Build();
+        await using var app = await SignInApp.StartAsync(
+            SignInSetup.None,
+            "http://127.0.0.1:0",
+            services => services.AddAuthentication().AddScheme<AuthenticationSchemeOptions, TestTokens>("token", null),
+            web => web.MapPresenceHub("/both").RequireAuthorization(cookieOrToken)
+        );
+        await using var otherSite = await HubApp.StartAsync(map: web => web.MapGet("/page", () => "Another site"));
+        var page = await SignInAsync(app);
+        var socket = $"ws://{app.Url.Authority}/both";
+
+        await page.GotoAsync($"{otherSite.Url}page");
+
+        Assert.False(await page.EvaluateAsync<bool>(Opens, socket));
+        Assert.True(await page.EvaluateAsync<bool>(Opens, $"{socket}?access_token={TestTokens.For("ann")}"));
+    }
+
+    [BrowserFact]
+    public async Task An_authentication_refresh_of_an_idle_page_keeps_nobody_signed_in()
+    {
+        await using var app = await SignInApp.StartAsync(SignInSetup.None, "http://127.0.0.1:0", map: web =>
+            web.MapPresenceHub("/live", options => options.EnableAuthenticationRefresh = true).RequireAuthorization()
+        );
+        var page = await SignInAsync(app);
+        await page.AddScriptTagAsync(new() { Path = Path.Combine(Repository.Root, "PresenceTracker.SignalR/wwwroot/signalr.min.js") });
+        await page.EvaluateAsync("() => (window.hub = new signalR.HubConnectionBuilder().withUrl('/live').build()).start()");
+
+        app.Advance(9);
+        await page.EvaluateAsync("() => hub.refreshAuthentication()");
+        app.Advance(9);
+        await page.ReloadAsync();
+
+        Assert.Equal("/Account/Login", new Uri(page.Url).AbsolutePath);
+    }
+
+    [BrowserFact]
+    public async Task A_page_reconnects_with_a_cookie_that_only_another_application_has_renewed()
+    {
+        var keys = new EphemeralDataProtectionProvider();
+        await using var app = await SignInApp.StartAsync(SignInSetup.None, "http://127.0.0.1:0", Share);
+        await using var sibling = await SignInApp.StartAsync(SignInSetup.None, "http://127.0.0.1:0", Share);
+        sibling.Ann.SecurityStamp = app.Ann.SecurityStamp;
+        var page = await SignInAsync(app);
+        var socket = $"ws://{app.Url.Authority}/hubs/presence";
+        await page.EvaluateAsync(Connects, socket);
+
+        app.Advance(9);
+        sibling.Advance(9);
+        await page.EvaluateAsync("async url => { await fetch(url, { mode: 'no-cors', credentials: 'include' }); }", $"{sibling.Url}me");
+        app.Advance(9);
+
+        await page.WaitForFunctionAsync("""() => window.received.includes('"allowReconnect":true')""");
+        Assert.True(await page.EvaluateAsync<bool>(Opens, socket));
+
+        void Share(IServiceCollection services) => services.AddSingleton<IDataProtectionProvider>(keys);
     }
 
     private async Task<IPage> SignInAsync(SignInApp app)
