@@ -1,4 +1,5 @@
 using Microsoft.Playwright;
+using PresenceTracker.Tests.Host;
 using static Microsoft.Playwright.Assertions;
 
 namespace PresenceTracker.EndToEndTests.Browser;
@@ -41,9 +42,84 @@ public sealed class AdminPageTests(Chromium chromium) : HostPageTest(chromium)
         Assert.NotNull(Server.Tracker.FindBan("games", "bob"));
 
         await EnterAsync(page.Locator("#user"), " bob ");
-        await Expect(page.Locator("#findings")).ToContainTextAsync("bob is banned from games");
+        await Expect(page.Locator("#findings")).ToContainTextAsync("bob is banned from room \"games\"");
         await page.Locator("#prefix").FillAsync(" lob");
         await Expect(page.Locator("#rooms tr")).ToContainTextAsync(["lobby"]);
+    }
+
+    [BrowserFact]
+    public async Task A_typed_key_with_a_space_bans_the_user_who_has_that_key()
+    {
+        await StartAsync();
+        await Server.PutAsync("lobby", "bob");
+        await Server.PutAsync("lobby", "bob ");
+        var page = await OpenAsync("/rooms/");
+
+        await EnterAsync(page.Locator("#ban-key"), "bob ");
+
+        await Expect(page.Locator("#bans tr")).ToHaveCountAsync(1);
+        Assert.Equal(["bob"], Server.Tracker.List("lobby").Keys);
+        await Expect(page.Locator("#bans td").First).ToHaveTextAsync("\"bob \"");
+    }
+
+    [BrowserFact]
+    public async Task A_row_offers_to_ban_its_user_who_may_have_left_by_then()
+    {
+        await StartAsync();
+        await Server.PutAsync("lobby", "bob");
+        await Server.PutAsync("lobby", "bob ");
+        var page = await OpenAsync("/rooms/#topic=lobby");
+        await Expect(page.Locator("#presences tr")).ToHaveCountAsync(2);
+
+        await Button(page, "Ban…").Last.ClickAsync();
+        await Server.Tracker.UntrackKeyAsync("lobby", "bob ");
+        await page.Keyboard.PressAsync("Enter");
+
+        await Expect(page.Locator("#bans tr")).ToHaveCountAsync(1);
+        Assert.NotNull(await Server.Tracker.FindBanAsync("lobby", "bob "));
+        Assert.Null(await Server.Tracker.FindBanAsync("lobby", "bob"));
+        await Screenshots.TakeAsync(page, "admin-ban");
+    }
+
+    [BrowserTheory]
+    [InlineData("u-17", "", "all rooms", "Banned u-17 from all rooms, which ended 1 presence.")]
+    [InlineData("u-17", "all rooms", "room \"all rooms\"", "Banned u-17 from room \"all rooms\", which ended no presence.")]
+    [InlineData("Mary", "", "all rooms", "Banned Mary from all rooms, which ended no presence.")]
+    public async Task A_ban_reports_what_it_has_ended_and_no_room_looks_like_all_rooms(string key, string room, string scope, string report)
+    {
+        await StartAsync();
+        await Server.PutAsync("lobby", "u-17", """{"name":"Mary"}""");
+        var page = await OpenAsync("/rooms/");
+
+        await page.Locator("#ban-topic").FillAsync(room);
+        await EnterAsync(page.Locator("#ban-key"), key);
+
+        await Expect(page.Locator("#ban-result")).ToContainTextAsync(report);
+        await Expect(page.Locator("#bans td").Nth(1)).ToHaveTextAsync(scope);
+    }
+
+    [BrowserFact]
+    public async Task The_selected_room_shows_no_users_after_it_has_emptied()
+    {
+        await StartAsync();
+        await Server.PutAsync("lobby", "bob");
+        var page = await OpenAsync("/rooms/");
+        await page.Locator("#rooms").GetByText("lobby").ClickAsync();
+
+        await Server.Tracker.UntrackKeyAsync("lobby", "bob");
+
+        await Expect(page.Locator("#rooms td")).ToHaveTextAsync(["lobby", "0", "0"]);
+    }
+
+    [BrowserFact]
+    public async Task A_server_with_user_tokens_but_no_API_key_names_the_option_instead_of_asking_for_a_key()
+    {
+        await StartAsync("--jwt-secret", TestJwts.Secret, "--jwt-topics", "lobby");
+
+        var page = await OpenAsync("/rooms/");
+
+        await Expect(page.Locator("#summary")).ToContainTextAsync("--api-key");
+        await Expect(page.Locator("#api-key")).ToBeHiddenAsync();
     }
 
     [BrowserFact]

@@ -44,7 +44,13 @@ public sealed class InspectionPageTests(Chromium chromium) : InspectionTest, ICl
         await ExpectAsync(page, "invisible", "invisible is invisible in lobby");
         await ExpectAsync(page, "hasty", "RateLimited", "CallsBurst");
         await ExpectAsync(page, "greedy", "room:1: listed as greedy", "room:2", "LimitExceeded", "TopicsMax");
-        await ExpectAsync(page, Markup, $"{Markup} is banned from room:1", $"Forbidden: {Markup}", $"lobby: invisible as {Markup}");
+        await ExpectAsync(
+            page,
+            Markup,
+            $"{Markup} is banned from room \"room:1\"",
+            $"Forbidden: {Markup}",
+            $"lobby: invisible as {Markup}"
+        );
         await Expect(page.Locator("img, b")).ToHaveCountAsync(0);
         await ExpectAsync(page, "bob", "Cannot see cat", "Banned");
         await page.Locator("#inspection").ScreenshotAsync(new() { Path = Path.Combine(Screenshots.Folder, "inspect-user.png") });

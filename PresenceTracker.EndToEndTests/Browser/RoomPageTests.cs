@@ -1,3 +1,4 @@
+using Microsoft.Playwright;
 using PresenceTracker.Tests.Host;
 using static Microsoft.Playwright.Assertions;
 using static PresenceTracker.EndToEndTests.Browser.PresencePage;
@@ -34,20 +35,78 @@ public sealed class RoomPageTests(Chromium chromium) : HostPageTest(chromium)
         await Expect(page.Locator("[role=alert]:visible")).ToHaveCountAsync(0);
     }
 
-    [BrowserFact]
-    public async Task A_list_that_a_ban_has_stopped_is_marked_as_out_of_date()
+    [BrowserTheory]
+    [InlineData("ban from the room")]
+    [InlineData("ban")]
+    [InlineData("expiry")]
+    public async Task A_user_who_has_lost_access_sees_no_names_and_is_not_shown_as_online(string cause)
     {
         await StartAsync(WithTokens);
+        await Server.Tracker.TrackAsync("lobby", "bob", Owner.Connection("c1"));
         var page = await OpenAsync("/");
-        await EnterAsync(page.Locator("#api-key"), TestJwts.Hs256());
+        await Expect(page.Locator("#api-key")).ToBeFocusedAsync();
+        var expiry = TimeProvider.System.GetUtcNow().AddSeconds(cause == "expiry" ? 8 : 600).ToUnixTimeSeconds();
+        await EnterAsync(page.Locator("#api-key"), TestJwts.Hs256($$"""{"exp":{{expiry}}}"""));
         await Expect(Row(page, "ann")).ToContainTextAsync("you");
+        await Server.Tracker.TrackAsync("lobby", "cat", Owner.Connection("c2"));
+        await Expect(Log(page)).ToContainTextAsync("cat");
 
-        await Server.Tracker.BanAsync("ann", TimeSpan.FromHours(1), "spam", "lobby");
-        await Expect(page.Locator("#problem")).ToContainTextAsync("spam");
-        await RefreshedAsync(page);
+        if (cause != "expiry")
+            await Server.Tracker.BanAsync("ann", TimeSpan.FromHours(1), "spam", cause == "ban" ? null : "lobby");
 
-        await Expect(page.Locator("#connection")).ToContainTextAsync("out of date");
-        await Expect(page.Locator("#people")).ToHaveCSSAsync("opacity", "0.5");
+        await Expect(page.Locator("#people > li")).ToHaveCountAsync(0, new() { Timeout = 30_000 });
+        await Expect(page.GetByRole(AriaRole.Alert).Last).ToContainTextAsync(cause == "expiry" ? "expired" : "A ban keeps you out");
+        await Expect(Log(page)).ToBeEmptyAsync();
+        await Expect(page.Locator("#own")).ToBeHiddenAsync();
+        await Screenshots.TakeAsync(page, $"room-after-{cause}");
+    }
+
+    [BrowserTheory]
+    [InlineData("/", "#own-name")]
+    [InlineData("/ticket.html", "presence-status >> nth=1")]
+    public async Task A_page_joins_as_the_user_that_the_server_reads_from_the_token(string path, string shown)
+    {
+        await StartAsync([.. WithTokens, "--jwt-user-claim", "oid"]);
+        var page = await OpenAsync(path);
+
+        await EnterAsync(page.Locator("#api-key"), TestJwts.Hs256("""{"sub":null,"oid":"bob"}"""));
+
+        await Expect(page.Locator(shown)).ToHaveTextAsync(path == "/" ? "bob" : "Online");
+        Assert.Equal(["bob"], Server.Tracker.List("lobby").Keys);
+    }
+
+    [BrowserFact]
+    public async Task The_notice_of_a_removal_ends_with_the_next_join_and_an_error_with_its_correction()
+    {
+        await StartAsync();
+        var page = await OpenAsync("/?name=ann");
+        await Expect(Row(page, "ann")).ToContainTextAsync("you");
+        await Server.Tracker.UntrackKeyAsync("lobby", "ann");
+        await Expect(page.Locator("#notice")).ToBeVisibleAsync();
+
+        await JoinButton(page).ClickAsync();
+        await Expect(Row(page, "ann")).ToContainTextAsync("you");
+        await Expect(page.Locator("#notice")).ToBeHiddenAsync();
+
+        await Button(page, "Leave").ClickAsync();
+        await EnterAsync(page.Locator("#name"), new string('n', 257));
+        await Expect(page.Locator("#problem")).ToContainTextAsync("256");
+        await page.Locator("#name").FillAsync("ann");
+        await Expect(page.Locator("#problem")).ToBeHiddenAsync();
+    }
+
+    [BrowserFact]
+    public async Task The_ticket_says_how_a_removed_user_joins_again()
+    {
+        await StartAsync();
+        var page = await OpenAsync("/ticket.html?name=ann");
+        await Expect(page.Locator("presence-status").First).ToHaveTextAsync("Online");
+
+        await Server.Tracker.UntrackKeyAsync("lobby", "ann");
+        await Expect(page.Locator("#notice")).ToContainTextAsync("Reload the page to join again.");
+        await page.ReloadAsync();
+
+        await Expect(page.Locator("presence-status").First).ToHaveTextAsync("Online");
     }
 
     [BrowserTheory]

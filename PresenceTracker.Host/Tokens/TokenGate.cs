@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Authentication;
 using PresenceTracker.Host.Http;
 using PresenceTracker.Host.Settings;
 using PresenceTracker.SignalR.Errors;
+using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Http.Streams;
 using PresenceTracker.SignalR.Socket;
 
@@ -24,6 +25,8 @@ internal sealed class TokenGate(RequestDelegate next, HostSettings settings)
 {
     private const string EventStreamName = "WatchTopic";
     private const string NeedsApiKey = "This request requires the API key. Send the header \"Authorization: Bearer KEY\".";
+    private const string HasNoApiKey =
+        "This request requires an API key, but the server has none. Start it with --api-key or PRESENCE_API_KEY.";
     private const string NeedsCredential =
         "This request requires a user token or the API key, as \"Authorization: Bearer ...\" or as the query parameter access_token.";
 
@@ -41,6 +44,13 @@ internal sealed class TokenGate(RequestDelegate next, HostSettings settings)
 
     public async Task InvokeAsync(HttpContext context)
     {
+        // The admin page would answer a 401 by asking for the key.
+        if (settings.ApiKey is null && new ApiRequest(context).IsAdminPage)
+        {
+            await HostProblems.Of(StatusCodes.Status403Forbidden, PresenceErrorCode.Forbidden, HasNoApiKey).ExecuteAsync(context);
+            return;
+        }
+
         var access = AccessOf(context);
         var isPolling = access == EndpointAccess.Users && context.Request.Path.StartsWithSegments("/socket/longpoll");
         if (

@@ -12,6 +12,7 @@ export class ApiError extends Error {
         super(problem?.detail ?? problem?.title ?? `The request failed with status ${status}.`);
         this.status = status;
         this.problem = problem;
+        this.code = problem?.code;
 
         // 431 means that the key is too long for a header.
         this.needsKey = status === 401 || status === 431;

@@ -1,7 +1,7 @@
 // The admin page. User input is only ever inserted as text, and URLs are relative so that they work under any path prefix.
 
 import { element, identified, setText, show, showRows } from './dom.js';
-import { request } from './http.js';
+import { request, UnreachableError } from './http.js';
 import { KeyPrompt } from './key-prompt.js';
 
 const POLL_MS = 2_000;
@@ -18,6 +18,12 @@ const number = value => value.toLocaleString('en');
 const time = value => new Date(value).toLocaleString();
 const item = (text, index) => identified(index, element('li', '', text));
 const count = value => ({ text: number(value), type: 'number' });
+
+// Without quotes, a key with a space at its end would look like another user's.
+const keyText = key => (key === key.trim() ? key : JSON.stringify(key));
+
+// A room can have any name, including "all rooms".
+const scopeText = topic => (topic ? `room ${JSON.stringify(topic)}` : 'all rooms');
 const data = (path, parameters, method) => request(`data/${path}?${new URLSearchParams(parameters)}`, method);
 
 // Uses aria-disabled, because a disabled button loses the keyboard focus.
@@ -32,6 +38,9 @@ let rooms = PAGE_SIZE;
 let refreshes = 0;
 let refreshedAt;
 let timer;
+
+// The key that a row has put into the ban form, until the operator edits that field.
+let chosenKey;
 
 function row(id, ...cells) {
     const made = identified(id, document.createElement('tr'));
@@ -55,6 +64,7 @@ function fill(id, rows) {
         if (!rows.some(made => made.dataset.id === used.dataset.id)) {
             used.className = 'gone';
             used.querySelectorAll('button').forEach(action => enable(action, false));
+            used.querySelectorAll('.number').forEach(cell => setText(cell, '0'));
             rows.splice(used.sectionRowIndex, 0, used);
         }
     }
@@ -114,11 +124,12 @@ async function showPresences(load) {
     }
 
     fill('presences', presences.map(presence => row([presence.topic, presence.key, presence.owner, presence.node],
-        { ...link(presence.key, { key: presence.key }), small: JSON.stringify(presence.meta) },
+        { ...link(keyText(presence.key), { key: presence.key }), small: JSON.stringify(presence.meta) },
         { ...link(presence.topic, { topic: presence.topic }), small: presence.invisible && 'invisible' },
         { text: presence.since ? ago(presence.since) : 'unknown', small: presence.since ? time(presence.since) : undefined },
         { text: presence.owner, small: presence.node },
-        button('End', clicked => end(clicked, presence)))));
+        button('End', clicked => end(clicked, presence)),
+        button('Ban…', () => offerBan(presence.key)))));
     const range = all > presences.length ? `${number(offset + 1)} to ${number(offset + presences.length)} of ` : '';
     setText(at('presences-note'), !where ? 'Select a room, or search for a user.'
         : all === 0 ? `No presences ${where}.` : `${range}${presencesOf(all)} ${where}`);
@@ -158,7 +169,7 @@ function findingsOf({ key, count: all, connections, bans, unanswered }) {
     const subscriptions = connections.flatMap(connection => connection.subscriptions);
     const invisible = new Set(subscriptions.filter(({ state }) => state === 'invisible').map(({ topic }) => topic));
     return [
-        ...bans.map(ban => `${ban.key} is banned from ${ban.topic ?? 'all rooms'} until ${time(ban.until)}${ban.reason ? `: ${ban.reason}` : '.'}`),
+        ...bans.map(ban => `${keyText(ban.key)} is banned from ${scopeText(ban.topic)} until ${time(ban.until)}${ban.reason ? `: ${ban.reason}` : '.'}`),
         invisible.size > 0 && `${key} is invisible in ${[...invisible].join(', ')}.`,
         all === 0 && `No connection was found with the user ID or key ${key}.`,
         all > connections.length && `Showing ${connections.length} of ${number(all)} connections.`,
@@ -186,8 +197,8 @@ async function showBans(load) {
     const user = all > bans.length && (shown.key ?? shown.search);
     const listed = user ? (await load('bans', { key: user })).bans : bans;
     fill('bans', listed.map(ban => row([ban.key, ban.topic],
-        ban.key, ban.topic ?? 'all rooms', time(ban.until), ban.reason,
-        button('Unban', clicked => change(clicked, at('ban-problem'), 'bans', banOf(ban.key, ban.topic), 'DELETE', 'Lifted')))));
+        keyText(ban.key), scopeText(ban.topic), time(ban.until), ban.reason,
+        button('Unban', clicked => changeBans(clicked, () => data('bans', banOf(ban.key, ban.topic), 'DELETE'), 'Lifted')))));
     setText(at('bans-note'), all === 0 ? 'No user is banned.'
         : user ? `Showing only the bans of ${user}, of ${number(all)} in all.`
         : all > bans.length ? `Showing ${number(bans.length)} of ${number(all)} bans. Search for a key to see its bans.` : '');
@@ -195,28 +206,68 @@ async function showBans(load) {
 
 const banOf = (key, topic) => (topic ? { key, topic } : { key });
 
+function offerBan(key) {
+    at('ban-key').value = chosenKey = key;
+    at('ban-reason').focus();
+}
+
+/** Spaces around a typed key or topic are an accident, unless a presence has exactly that name. */
+async function intendedName(parameter, typed) {
+    const name = typed.trim();
+    if (name === typed) {
+        return name;
+    }
+
+    const { count: matches } = await data('presences', { [parameter]: typed });
+    return matches > 0 ? typed : name;
+}
+
+async function sendBan() {
+    const [typedKey, typedTopic] = [at('ban-key').value, at('ban-topic').value];
+    const details = { seconds: 60 * at('ban-minutes').value, reason: trimmed('ban-reason') };
+    const key = chosenKey ?? await intendedName('key', typedKey);
+    const topic = await intendedName('topic', typedTopic);
+    const { ended } = await data('bans', { ...banOf(key, topic), ...details }, 'PUT');
+    const effect = ended > 0 ? presencesOf(ended) : 'no presence. To ban a user who is online, find them above, and select Ban in their row';
+    setText(at('ban-result'), `Banned ${keyText(key)} from ${scopeText(topic)}, which ended ${effect}.`);
+}
+
+function changeBans(clicked, send, doneText) {
+    setText(at('ban-result'), '');
+    return change(clicked, at('ban-problem'), send, doneText);
+}
+
 async function end(clicked, { topic, key, owner }) {
-    const reason = prompt(`End the presence of ${key} in ${topic}? Enter a reason, which this user and others can see:`, '')?.trim();
+    const reason = prompt(`End the presence of ${keyText(key)} in ${topic}? Enter a reason, which this user and others can see:`, '')?.trim();
     if (reason !== undefined) {
         const parameters = { topic, key, owner, reason, disconnect: owner.startsWith('connection:') };
-        await change(clicked, at('end-problem'), 'presences', parameters, 'DELETE', 'Ended');
+        await change(clicked, at('end-problem'), () => data('presences', parameters, 'DELETE'), 'Ended');
     }
 }
 
 /** Sends an operator's change. Its error stays beside the form until the next change. */
-async function change(clicked, problem, path, parameters, method, doneText) {
+async function change(clicked, problem, send, doneText) {
     enable(clicked, false);
     show(problem, null);
     try {
-        await data(path, parameters, method);
+        await send();
         setText(clicked, doneText);
     } catch (error) {
-        show(problem, error.needsKey ? 'Nothing was changed, because the key was missing or wrong.' : error.message);
+        show(problem, failureText(error));
         problem.scrollIntoView({ block: 'nearest' });
     }
 
     enable(clicked, true);
     refresh();
+}
+
+/** In the past tense, because the text stays after its cause has passed. */
+function failureText(error) {
+    if (error instanceof UnreachableError) {
+        return 'The server did not respond, so the change may not have been made.';
+    }
+
+    return error.needsKey ? 'Nothing was changed, because the key was missing or wrong.' : error.message;
 }
 
 /** Loads everything now, and then every POLL_MS. It replaces a refresh that is under way. */
@@ -298,13 +349,8 @@ function onSubmit(id, act) {
 }
 
 onSubmit('find', () => (location.hash = new URLSearchParams({ search: trimmed('user') })));
-onSubmit('ban', clicked => {
-    const seconds = 60 * at('ban-minutes').value;
-    const ban = { ...banOf(trimmed('ban-key'), trimmed('ban-topic')), seconds, reason: trimmed('ban-reason') };
-    if (at('ban').reportValidity() && isEnabled(clicked)) {
-        change(clicked, at('ban-problem'), 'bans', ban, 'PUT', 'Ban');
-    }
-});
+onSubmit('ban', clicked => isEnabled(clicked) && changeBans(clicked, sendBan, 'Ban'));
+at('ban-key').addEventListener('input', () => (chosenKey = undefined));
 for (const [id, step] of [['previous', -PAGE_SIZE], ['next', PAGE_SIZE]]) {
     at(id).addEventListener('click', () => {
         if (isEnabled(at(id))) {

@@ -14,18 +14,17 @@ const CLOSE_PREFIX = /^Server returned an error on close: (removed$)?/;
 /** The node's reason for closing the connection, which can be empty; undefined for any other error. */
 export const closeReasonOf = error => CLOSE_PREFIX.test(error?.message) ? error.message.replace(CLOSE_PREFIX, '') : undefined;
 
-/** Why the node has rejected a user token, such as its expiry; undefined for an API key. */
-export const tokenProblemOf = error => userOfToken(apiKey.value) && error.problem?.detail;
-
-/** The user id in a user token; undefined for an API key. */
-export function userOfToken(token) {
-    try {
-        const payload = atob(token.split('.')[1].replaceAll('-', '+').replaceAll('_', '/'));
-        return JSON.parse(new TextDecoder().decode(Uint8Array.from(payload, character => character.charCodeAt(0)))).sub?.toString();
-    } catch {
-        return undefined;
-    }
+/** The message of a ban can be only the operator's reason, which does not say that it is a ban. */
+export function problemText(error) {
+    const text = closeReasonOf(error) ?? error.message;
+    return error.code === 'Banned' ? `A ban keeps you out: ${text}` : text;
 }
+
+/** Whether the credential is a JWT. The page reads none of its claims, because only the node knows which one holds the user ID. */
+export const hasUserToken = () => /^eyJ[\w-]*\.[\w-]+\./.test(apiKey.value);
+
+/** Why the node has rejected a user token, such as its expiry; undefined for an API key. */
+export const tokenProblemOf = error => (hasUserToken() ? error.problem?.detail : undefined);
 
 /**
  * The token callback for the hub. A WebSocket's token is part of its URL, which proxies log. So the credential goes into a cookie that
@@ -33,7 +32,7 @@ export function userOfToken(token) {
  */
 export function hubToken() {
     const value = encodeURIComponent(apiKey.value);
-    const isLargeUserToken = value.length > COOKIE_LENGTH_MAX && value.startsWith('eyJ');
+    const isLargeUserToken = value.length > COOKIE_LENGTH_MAX && hasUserToken();
     if (!value || isLargeUserToken) {
         return apiKey.value;
     }

@@ -3,7 +3,7 @@
 import { setText, show } from '../rooms/dom.js';
 import { apiKey, UnreachableError } from '../rooms/http.js';
 import { KeyPrompt } from '../rooms/key-prompt.js';
-import { getNodes, getReadiness, pollWhileVisible, tokenProblemOf, userOfToken } from './api.js';
+import { getNodes, getReadiness, hasUserToken, pollWhileVisible, problemText, tokenProblemOf } from './api.js';
 import { ClusterView } from './cluster-view.js';
 import { deviceName } from './device.js';
 import { LogView } from './log-view.js';
@@ -22,9 +22,11 @@ const people = new PeopleView();
 const cluster = new ClusterView((address, state, isRestarted) =>
     log.note(`node-${state}`, address, isRestarted ? `is ${state} after a restart` : `is ${state}`));
 const keyPrompt = new KeyPrompt('API key or user token', () => {
-    const name = apiKey.value && (userOfToken(apiKey.value) ?? room.ownKey);
+    const name = room.ownKey;
     open(room.topic);
-    join(name);
+    if (hasUserToken() || (apiKey.value && name)) {
+        join(name);
+    }
 });
 
 let room = null;
@@ -40,9 +42,12 @@ function open(topic) {
     previous?.close();
     log.clear();
     people.clear();
+    hideNotice();
     failure = null;
     room = new Room(topic, {
         changed: render,
+        identified: userId => (byId('name').value = userId),
+        denied: () => log.clear(),
         activity: change => {
             log.change(change);
             people.touch(change.key);
@@ -54,15 +59,15 @@ function open(topic) {
     render();
 }
 
-/** Without a name, the user only watches. A token decides the name. */
+/** A token's user ID replaces the name. */
 async function join(name) {
-    if (name) {
-        const key = byId('name').value = userOfToken(apiKey.value) ?? name;
-        await attempt(async () => {
-            await room.join(key, { name: key, device, ...metaOfStatus(chosenStatus().value) });
-            localStorage.setItem('name', key);
-        });
-    }
+    const named = hasUserToken() ? {} : { name };
+    byId('name').value = room.userId ?? name;
+    hideNotice();
+    await attempt(async () => {
+        await room.join(name, { ...named, device, ...metaOfStatus(chosenStatus().value) });
+        localStorage.setItem('name', typed('name'));
+    });
 }
 
 /** Runs a user action, and shows its error if it fails. */
@@ -98,7 +103,8 @@ function showConnection() {
     const isDisconnected = !isAnswering || (room.isOutOfDate && !rejection);
     show(byId('connection'), isDisconnected ? `Disconnected from ${location.host}. This page may be out of date. Reconnecting…`
         : room.isOutOfDate ? 'The list of this room is out of date.' : null);
-    show(byId('problem'), (failure ?? (rejection?.needsKey ? null : rejection))?.message);
+    const problem = failure ?? (rejection?.needsKey ? null : rejection);
+    show(byId('problem'), problem && problemText(problem));
     document.body.classList.toggle('stale', !isAnswering || room.isOutOfDate);
 }
 
@@ -175,7 +181,11 @@ byId('join').addEventListener('submit', event => {
         byId('name').focus();
     }
 
-    join(typed('name'));
+    // Without a name, the user only watches.
+    if (typed('name')) {
+        join(typed('name'));
+    }
+
     if (room.rejection?.needsKey) {
         byId('api-key').focus();
     }
@@ -184,12 +194,18 @@ byId('join').addEventListener('submit', event => {
 // Leave replaces Join in the same place, so the second click of a double click would undo the first.
 byId('submit').addEventListener('click', event => event.detail > 1 && event.preventDefault());
 byId('leave').addEventListener('click', event => event.detail > 1 || attempt(async () => room.leave()));
-byId('join').addEventListener('input', showOwn);
+byId('join').addEventListener('input', () => {
+    failure = null;
+    render();
+});
 byId('status').addEventListener('change', () => attempt(() => room.update(metaOfStatus(chosenStatus().value))));
 
 const parameters = new URLSearchParams(location.search);
 byId('room').value = parameters.get('room')?.trim() || 'lobby';
-byId('name').value = userOfToken(apiKey.value) ?? parameters.get('name') ?? localStorage.getItem('name') ?? '';
+byId('name').value = parameters.get('name') ?? localStorage.getItem('name') ?? '';
 open(byId('room').value);
-join(parameters.get('name')?.trim());
+if (parameters.get('name')?.trim()) {
+    join(typed('name'));
+}
+
 pollWhileVisible(poll);

@@ -2,13 +2,15 @@
 
 import { Presence, PresenceClient, withConnectTimeout } from '../lib/presence-tracker-client/index.js';
 import { parseJson } from '../rooms/http.js';
-import { closeReasonOf, hubToken, negotiate } from './api.js';
+import { closeReasonOf, hasUserToken, hubToken, negotiate } from './api.js';
 
 const { HttpTransportType, HubConnectionBuilder, JsonHubProtocol, LogLevel } = globalThis.signalR;
 
 // The client does not repeat a rejected call whose promise reports the error. These rejections pass, so this page does.
 const PASSING_CODES = ['Banned', 'RateLimited', 'Overloaded', 'Unavailable', 'Timeout', 'InternalError'];
 const RETRY_DELAY_MS = 2000;
+
+const DENIAL_CODES = ['Banned', 'Forbidden', 'Unauthenticated', 'TokenExpired'];
 
 /** Keeps the numbers in metas as they were written. SignalR ends each message with a record separator. */
 class ExactJsonProtocol extends JsonHubProtocol {
@@ -19,12 +21,12 @@ class ExactJsonProtocol extends JsonHubProtocol {
 
 /**
  * Calls these handlers: changed() when the list or a property has changed, activity({ kind, key, meta }) for each live change of the list,
- * caughtUp({ joined, left }) for the changes during an outage, and removed(error) when an operator has kicked or removed the user.
+ * caughtUp({ joined, left }) for the changes during an outage, removed(error) when an operator has kicked or removed the user,
+ * identified(userId) when the node has named the user of the token, and denied() when the user may no longer see the list.
  */
 export class Room {
-    /** The key that the user has joined as, or is joining as; null if none. */
-    ownKey = null;
-    isJoined = false;
+    /** The user ID that the node reads from the token; null without a token, and until the first connection. */
+    userId = null;
 
     /** Why the node does not serve the list or the presence. It is cleared when both work again. */
     rejection = null;
@@ -33,6 +35,8 @@ export class Room {
     #client;
     #list;
     #own = null;
+    #name = null;
+    #hasJoined = false;
     #meta;
     #hasList = false;
     #hasFailedToConnect = false;
@@ -50,7 +54,7 @@ export class Room {
             .configureLogging(LogLevel.None)
             .build();
         this.#client = new PresenceClient(hub);
-        this.#client.onConnected(() => this.#connected());
+        this.#client.onConnected(() => this.#connected(hub));
         this.#client.onDisconnected(error => this.#disconnected(error));
         this.#client.start();
 
@@ -73,6 +77,16 @@ export class Room {
         return this.#hasList ? this.#list.state : null;
     }
 
+    /** The key that the user has joined as, or is joining as; null if none. */
+    get ownKey() {
+        return this.#own && (this.userId ?? this.#name);
+    }
+
+    /** Stays true during a reconnect, but not while the node rejects the presence. */
+    get isJoined() {
+        return this.#hasJoined && (this.#own.status === 'active' || !this.rejection);
+    }
+
     get isConnected() {
         return this.#client.status === 'connected';
     }
@@ -83,7 +97,8 @@ export class Room {
     }
 
     /** Waits for a connection, and for the end of a ban. Rejects if the node rejects the join for another reason. */
-    async join(key, meta) {
+    async join(name, meta) {
+        const key = hasUserToken() ? null : name;
         const own = new Presence(this.#client, this.topic);
         own.addListener('status', (status, error) => {
             if (status === 'failed' && error.code === 'Disconnected') {
@@ -94,7 +109,7 @@ export class Room {
             }
         });
         this.leave();
-        [this.#own, this.ownKey, this.#meta] = [own, key, meta];
+        [this.#own, this.#name, this.#meta] = [own, name, meta];
         try {
             await this.#persist(own, () => own.track(key, meta));
         } catch (error) {
@@ -102,7 +117,7 @@ export class Room {
             throw error;
         }
 
-        this.isJoined ||= own === this.#own;
+        this.#hasJoined ||= own === this.#own;
         this.#handlers.changed();
     }
 
@@ -114,7 +129,7 @@ export class Room {
 
     leave() {
         const own = this.#own;
-        [this.#own, this.ownKey, this.isJoined] = [null, null, false];
+        [this.#own, this.#hasJoined] = [null, false];
 
         // The client repeats a leave that fails.
         own?.leave().catch(() => {});
@@ -168,15 +183,34 @@ export class Room {
         if ([this.#list, this.#own ?? this.#list].every(presence => presence.status === 'active')) {
             this.rejection = null;
         } else if (error && error.code !== 'Disconnected') {
-            this.rejection = error;
+            this.#rejected(error);
         }
 
         this.#handlers.changed();
     }
 
-    #connected() {
+    #rejected(error) {
+        this.rejection = error;
+        if (this.#hasList && this.#list.status !== 'active' && DENIAL_CODES.includes(error.code)) {
+            this.#hasList = false;
+            this.#handlers.denied();
+        }
+    }
+
+    #connected(hub) {
         this.#hasFailedToConnect = false;
         this.rejection = this.rejection?.needsKey ? null : this.rejection;
+        this.#handlers.changed();
+
+        // If the call fails, the next connection repeats it.
+        if (hasUserToken() && this.userId === null) {
+            hub.invoke('GetPresenceUserId').then(userId => this.#identified(userId), () => {});
+        }
+    }
+
+    #identified(userId) {
+        this.userId = userId;
+        this.#handlers.identified(userId);
         this.#handlers.changed();
     }
 
@@ -184,14 +218,17 @@ export class Room {
         if (error?.code === 'Disconnected') {
             this.#handlers.removed(error);
         } else if (closeReasonOf(error)) {
-            this.rejection = new Error(closeReasonOf(error));
+            this.#rejected(Object.assign(new Error(closeReasonOf(error)), { code: error.code }));
         }
 
         // Only an ordinary request returns the node's reason for rejecting a connection.
         const failure = await negotiate().then(() => null, cause => cause);
         if (['connecting', 'reconnecting'].includes(this.#client.status)) {
             this.#hasFailedToConnect = true;
-            this.rejection = failure?.isRejection ? failure : this.rejection;
+            if (failure?.isRejection) {
+                this.#rejected(failure);
+            }
+
             this.#handlers.changed();
         }
     }

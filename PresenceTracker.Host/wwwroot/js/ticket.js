@@ -4,7 +4,7 @@ import { configure } from '../lib/presence-tracker-client/elements.js';
 import { show } from '../rooms/dom.js';
 import { apiKey } from '../rooms/http.js';
 import { KeyPrompt } from '../rooms/key-prompt.js';
-import { closeReasonOf, getReadiness, hubToken, negotiate, pollWhileVisible, tokenProblemOf, userOfToken } from './api.js';
+import { getReadiness, hasUserToken, hubToken, negotiate, pollWhileVisible, problemText, tokenProblemOf } from './api.js';
 import { hideNotice, showNotice } from './notice.js';
 
 const DEFAULT_URL = 'http://127.0.0.1:5000';
@@ -24,7 +24,6 @@ const byId = id => document.getElementById(id);
 const parameters = new URLSearchParams(location.search);
 const room = parameters.get('room') || 'lobby';
 const name = parameters.get('name') || 'ann';
-const hasUserToken = userOfToken(apiKey.value) !== undefined;
 const keyPrompt = new KeyPrompt('API key or user token', () => location.reload());
 
 /** Returns a template, in which the elements are inert. Without a user, they join as the user of the token, or of a script. */
@@ -88,7 +87,9 @@ async function showProblem() {
 
     shownFailure = failure;
     if (failure?.code === 'Disconnected') {
-        showNotice('An operator has disconnected you.', failure);
+        // After a kick, the elements reconnect and join again by themselves.
+        const isKick = firstFailed().state === 'disconnected';
+        showNotice(isKick ? 'An operator has disconnected you.' : 'Your presence was ended. Reload the page to join again.', failure);
     } else if (failure?.code === 'Banned') {
         hideNotice();
     }
@@ -107,7 +108,7 @@ async function showProblem() {
     }
 
     const needsKey = error?.needsKey || error?.code === 'Unauthenticated';
-    problem = needsKey ? null : closeReasonOf(error) ?? error?.message;
+    problem = error && !needsKey ? problemText(error) : null;
     showBanner();
     if (needsKey) {
         showSource(true);
@@ -135,7 +136,7 @@ const other = name === 'bob' ? 'ann' : 'bob';
 byId('other').textContent = `Open this ticket as ${other}`;
 byId('other').href = `?${new URLSearchParams({ room, name: other })}`;
 byId('back').search = new URLSearchParams({ room });
-byId('invitation').hidden = byId('name-field').hidden = hasUserToken;
+byId('invitation').hidden = byId('name-field').hidden = hasUserToken();
 byId('room').value = room;
 byId('name').value = name;
 keyPrompt.close();
@@ -143,6 +144,6 @@ showSource(apiKey.value !== '');
 showCommand();
 
 configure({ getToken: apiKey.value ? hubToken : undefined });
-byId('ticket').append(createTicket(hasUserToken ? undefined : name).content);
+byId('ticket').append(createTicket(hasUserToken() ? undefined : name).content);
 document.querySelector('main').hidden = false;
 pollWhileVisible(checkForSilence);
