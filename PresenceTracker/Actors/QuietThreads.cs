@@ -17,6 +17,10 @@ internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prere
             threads.GetDouble("parallelism-factor", 1),
             threads.GetInt("parallelism-max")
         );
-        return new QuietExecutor(id, count);
+        var executor = new QuietExecutor(id, count);
+
+        // Akka.NET stops an unused executor with a timer, which a test's scheduler never runs.
+        Prerequisites.Settings.System.WhenTerminated.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(executor.Shutdown);
+        return executor;
     }
 }

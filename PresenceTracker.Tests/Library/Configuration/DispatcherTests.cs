@@ -88,6 +88,21 @@ public sealed class DispatcherTests : IAsyncLifetime
         await system.Terminate();
     }
 
+    [Fact]
+    public async Task The_threads_end_with_an_actor_system_that_has_a_test_scheduler()
+    {
+        var config = ConfigurationFactory.ParseString("akka.scheduler.implementation = \"Akka.TestKit.TestScheduler, Akka.TestKit\"");
+        var system = ActorSystem.Create("test", config.WithFallback(PresenceConfig.Reference));
+        var ran = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Action<object> receive = _ => ran.SetResult(Thread.CurrentThread);
+        system.ActorOf(Props.Create(() => new CallbackActor(receive)).WithDispatcher(TrackerDispatcher)).Tell("go");
+        var thread = await ran.Task.WaitAsync(WaitTimeout);
+
+        await system.Terminate();
+
+        Assert.True(thread.Join(WaitTimeout));
+    }
+
     private IActorRef Start(string dispatcher, Action<object> receive) =>
         _one.ActorOf(Props.Create(() => new CallbackActor(receive)).WithDispatcher(dispatcher));
 
