@@ -119,8 +119,9 @@ public sealed class ViewQuery
 
     /// <summary>
     /// Narrows a page to 100 keys in whose sort field each word of a text begins a word or a part of one, ignoring case and accents. For
-    /// example, "doe j" finds Jane Doe, and "knight" finds DarkKnight42. Keys that match with their whole value come first, and then those
-    /// that match with whole words. <see cref="ViewSnapshot.HasMore"/> reports whether further keys can match.
+    /// example, "doe j" finds Jane Doe, and "knight" finds DarkKnight42. Keys that match with their whole value come first, then those
+    /// that match with whole words, and then those that have a different word for each word of the text.
+    /// <see cref="ViewSnapshot.HasMore"/> reports whether further keys can match.
     /// </summary>
     /// <remarks>
     /// <para>Spaces and punctuation separate words, and an emoji is a word. The first 256 characters of a value are searched, with at most

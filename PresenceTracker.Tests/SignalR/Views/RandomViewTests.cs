@@ -72,19 +72,32 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
             from word in new[] { part.Item, string.Concat(compound[part.Index..]) }
             select word;
         var words = WordsOf(name ?? "").Concat(derived).Select(Fold).ToList();
+        var typedCount = typed.Select(Fold).Distinct().Count();
+        var hasOverlap = typed.Any(text => typed.Count(other => Fold(other).StartsWith(Fold(text), StringComparison.Ordinal)) > 1);
+
+        // A joined word stands for its first part.
+        var separate = words.Distinct().Where(word => !words.Exists(rest => words.Contains(word + rest))).ToList();
         return typed.Length == 0 ? 0
             : lowest == SortValueOf(search) ? 0
             : lowest == SortValueOf(search.Trim()) ? 1
-            : typed.All(IsWord) ? 2
-            : typed.All(BeginsWord) ? 3
-            : string.Concat(parts) is { Length: >= 4 } joined && BeginsWord(joined) ? 4
-            : parts.Length > typed.Length && parts[..^1].All(IsWord) && BeginsWord(parts[^1]) ? 5
+            : typedCount == typed.Length && typed.All(IsWord) ? 2
+            : hasOverlap && BeginDifferentWords(typed, separate) ? 3
+            : typed.All(BeginsWord) ? 4
+            : string.Concat(parts) is { Length: >= 4 } joined && BeginsWord(joined) ? 5
+            : parts.Length > typed.Length && parts[..^1].All(IsWord) && BeginsWord(parts[^1]) ? 6
             : null;
 
         bool IsWord(string text) => words.Contains(Fold(text));
 
         bool BeginsWord(string text) => words.Exists(word => word.StartsWith(Fold(text), StringComparison.Ordinal));
     }
+
+    private static bool BeginDifferentWords(string[] typed, List<string> words) =>
+        typed is []
+        || words.Exists(word =>
+            word.StartsWith(Fold(typed[0]), StringComparison.Ordinal)
+            && BeginDifferentWords(typed[1..], words.FindAll(other => other != word))
+        );
 
     private async Task RunAsync(int seed, int keys)
     {

@@ -124,6 +124,38 @@ public sealed class SearchTests : ViewTest
         await page.UntilAsync("user0 user1 of 100+");
     }
 
+    [Theory]
+    [InlineData("Mark M", "Mark Adams", "Mark Miller")]
+    [InlineData("m mar", "Mark Adams", "Miller, Mark")]
+    [InlineData("M M", "Mark Adams", "Mark Miller")]
+    [InlineData("John J", "John Adams", "John Johnson")]
+    [InlineData("John John", "John Adams", "John Johnson")]
+    [InlineData("Mark M M", "Mark Adams Miller", "Mark Moe Miller")]
+    [InlineData("mark m", "mark.adams", "mark.miller")]
+    [InlineData("mark m", "MarkAdams", "MarkMiller")]
+    public async Task A_name_with_a_word_for_each_search_word_precedes_names_in_which_one_word_matches_two(
+        string search,
+        string sharing,
+        string separate
+    )
+    {
+        var app = await StartSearchableAsync();
+        var query = new JsonObject
+        {
+            ["topic"] = Room,
+            ["limit"] = 2,
+            ["search"] = search,
+        };
+        await NameAsync(app, ("sharing", sharing, null));
+        var page = await (await ConnectAsync(app)).OpenAsync("view", query);
+
+        await NameAsync(app, ("separate", separate, null));
+        await page.UntilAsync("separate sharing of 2");
+
+        await NameAsync(app, [.. Enumerable.Range(0, WordSearcher.MatchesMax).Select(number => ($"user{number}", sharing, (string?)null))]);
+        await page.UntilAsync("separate sharing of 100+");
+    }
+
     [Fact]
     public async Task Each_lookup_of_a_search_has_its_own_limit_of_candidates()
     {
@@ -149,12 +181,12 @@ public sealed class SearchTests : ViewTest
     }
 
     [Fact]
-    public void The_text_with_the_most_lookups_examines_at_most_72000_candidates()
+    public void The_text_with_the_most_lookups_examines_at_most_77000_candidates()
     {
-        var queries = WordQuery.Of("सुनील DarkKnight ", new(System.Globalization.CultureInfo.InvariantCulture.CompareInfo))!;
+        var queries = WordQuery.Of("सुनील D DarkKnight ", new(System.Globalization.CultureInfo.InvariantCulture.CompareInfo))!;
 
         Assert.Equal(Enum.GetValues<MatchKind>(), queries.Select(query => query.Kind).Distinct());
-        Assert.Equal(72_000, queries.Sum(query => query.CandidatesMax));
+        Assert.Equal(77_000, queries.Sum(query => query.CandidatesMax));
     }
 
     [Fact]

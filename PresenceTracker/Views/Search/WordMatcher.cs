@@ -12,12 +12,14 @@ internal sealed class WordMatcher
     private readonly WordFilter _filter;
     private readonly byte[]? _group;
     private readonly uint _requiredBits;
+    private readonly SeparateWords? _separateWords;
 
     /// <param name="beginning">The search word by which the candidates were found: each row's own word starts with it.</param>
     public WordMatcher(WordFilter filter, byte[] beginning)
     {
         (_filter, _group) = (filter, filter.Scope.Group is null ? null : Encoding.UTF8.GetBytes(filter.Scope.Group));
         _requiredBits = WordRow.RequiredBits(_group, filter.Query.Beginnings, beginning);
+        _separateWords = filter.Query.Kind == MatchKind.SeparateWords ? new(filter.Query.Beginnings) : null;
     }
 
     public long ExaminedRows { get; private set; }
@@ -41,6 +43,8 @@ internal sealed class WordMatcher
     {
         ExaminedRows++;
         var (query, scope, hidden) = _filter;
-        return row.Matches(_group, query.Beginnings, scope.Prefixes) && (hidden.IsEmpty || !hidden.Contains(row.Key));
+        return row.Matches(_group, query.Beginnings, scope.Prefixes)
+            && (hidden.IsEmpty || !hidden.Contains(row.Key))
+            && (_separateWords is null || _separateWords.AreIn(row.ReadWords()));
     }
 }

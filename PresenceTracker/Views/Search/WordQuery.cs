@@ -9,7 +9,7 @@ internal sealed record WordQuery(MatchKind Kind, byte[][] Beginnings, byte[]? Na
     private const int JoinedLengthMin = 4;
 
     /// <summary>
-    /// The most rows of the index that the query examines. A search has one query for beginnings, up to two for the name, and up to four of
+    /// The most rows of the index that the query examines. A search has one query for beginnings, up to two for the name, and up to five of
     /// the other kinds.
     /// </summary>
     public int CandidatesMax =>
@@ -33,14 +33,20 @@ internal sealed record WordQuery(MatchKind Kind, byte[][] Beginnings, byte[]? Na
         // A name can end in what looks like an unfinished letter, or in a space.
         var allWords = AsWhole(Words.Encode(Words.Split(text), collation));
         var byCulture = Words.EncodeByCulture(words, collation);
+        byte[][] withRepeats = [.. words.SelectMany(word => Words.EncodeByCulture([word], collation))];
         List<WordQuery> queries =
         [
             .. new[] { text, text.Trim() }
                 .Distinct()
                 .Select(name => new WordQuery(MatchKind.Name, allWords, SortValue.OfText(name, collation))),
-            new(MatchKind.WholeWords, AsWhole(beginnings)),
-            new(MatchKind.Beginnings, byCulture),
         ];
+
+        // The index has each word of a name once, so "john john" would match John Adams with whole words.
+        if (withRepeats.Length == byCulture.Length)
+            queries.Add(new(MatchKind.WholeWords, AsWhole(beginnings)));
+        if (new SeparateWords(withRepeats).CanShareWord)
+            queries.Add(new(MatchKind.SeparateWords, withRepeats));
+        queries.Add(new(MatchKind.Beginnings, byCulture));
         if (!byCulture.SequenceEqual(beginnings, Words.ByContent))
             queries.Add(new(MatchKind.OtherSpelling, beginnings));
 
@@ -74,6 +80,9 @@ internal enum MatchKind
     /// <summary>The text is the whole name.</summary>
     Name,
     WholeWords,
+
+    /// <summary>Each word of the text begins a different word. Only looked up if one word of a name could match two.</summary>
+    SeparateWords,
     Beginnings,
 
     /// <summary>The text matches after folding, but not by the rules of the sort culture.</summary>

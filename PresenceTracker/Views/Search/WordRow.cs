@@ -75,6 +75,15 @@ internal readonly struct WordRow : ISortedRow<WordRow>
 
     public bool Matches(byte[]? group, byte[][] search, byte[][]? prefixes) => IsIn(group) && HasAll(search) && HasAny(prefixes);
 
+    /// <summary>Returns all words of the key's name.</summary>
+    public List<ReadOnlyMemory<byte>> ReadWords()
+    {
+        List<ReadOnlyMemory<byte>> words = [];
+        for (var word = After(GroupStart); !FieldAt(word).IsEmpty; word = After(word))
+            words.Add(FieldAt(word));
+        return words;
+    }
+
     public int CompareTo(WordRow other) =>
         SortBytes.SequenceCompareTo(other.SortBytes) is not 0 and var order ? order : PageRow.CompareTo(other.PageRow);
 
