@@ -6,6 +6,9 @@ namespace PresenceTracker.EndToEndTests.Browser.Elements;
 /// <summary>Runs the page of "Show live cursors".</summary>
 public sealed class CursorElementTests(Chromium chromium) : ElementTest(chromium)
 {
+    /// <summary>Shorter than the 15 seconds after which a cursor expires by itself.</summary>
+    internal const float BeforeExpiryMs = 10_000;
+
     private const string Board = "board";
     private const string Message = "presence-cursor";
     private const string Cursor = "[part=cursor]";
@@ -32,6 +35,23 @@ public sealed class CursorElementTests(Chromium chromium) : ElementTest(chromium
         await ann.EvaluateAsync("document.querySelector('presence-cursors').join = false");
         await Assertions.Expect(bob.Locator(Cursor)).ToHaveCountAsync(0);
         Assert.Empty(Logged);
+    }
+
+    [BrowserFact]
+    public async Task A_moving_cursor_disappears_when_its_page_is_left_although_its_user_stays_listed()
+    {
+        var (ann, bob) = (await OpenBoardAsync("ann"), await OpenBoardAsync("bob"));
+
+        // The element adds its event listeners again, and so after those of the connection.
+        await ann.EvaluateAsync("document.querySelector('main').append(document.querySelector('presence-cursors'))");
+        await ann.Mouse.MoveAsync(100, 150);
+        await Assertions.Expect(bob.Locator(Cursor)).ToHaveCountAsync(1);
+
+        // The last position has no reply yet when the page is left.
+        await ann.Mouse.MoveAsync(120, 150);
+        await ann.GotoAsync("about:blank");
+
+        await Assertions.Expect(bob.Locator(Cursor)).ToHaveCountAsync(0, new() { Timeout = BeforeExpiryMs });
     }
 
     [BrowserFact]

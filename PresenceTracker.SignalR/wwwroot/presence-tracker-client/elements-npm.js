@@ -2465,6 +2465,11 @@ var CursorSender = class {
       void this.#flush();
     }
   }
+  /** Does not wait for the previous reply or the interval, because a page that is being left runs no further task. */
+  hideNow() {
+    this.#position = null;
+    void this.#send(null);
+  }
   repeat = () => {
     if (this.#position && performance.now() - this.#movedAt < IDLE_MS) {
       void this.#flush();
@@ -2566,7 +2571,11 @@ var STYLES3 = `
   :host { display: block; position: relative }
   .layer { position: absolute; inset: 0; z-index: 10; overflow: clip; container-type: size; pointer-events: none; user-select: none }
   ${CURSOR_STYLES}`;
-var PresenceCursorsElement = class extends TopicElement {
+var PresenceCursorsElement = class PresenceCursorsElement extends TopicElement {
+  static #connected = /* @__PURE__ */ new Set();
+  static {
+    globalThis.addEventListener?.("pagehide", () => this.#connected.forEach((element) => element.#room?.sender.hideNow()), { capture: true });
+  }
   #layer = createPart("layer");
   #cursors = /* @__PURE__ */ new Map();
   #content = new ContentIndex(this);
@@ -2590,6 +2599,7 @@ var PresenceCursorsElement = class extends TopicElement {
   /** @internal */
   connectedCallback() {
     super.connectedCallback();
+    PresenceCursorsElement.#connected.add(this);
     const { signal } = this.#whileConnected = new AbortController();
     this.addEventListener("pointermove", (event) => event.isPrimary && this.#share(event), { signal, capture: true });
     this.addEventListener("pointerleave", () => this.#share(void 0), { signal });
@@ -2601,6 +2611,7 @@ var PresenceCursorsElement = class extends TopicElement {
   /** @internal */
   disconnectedCallback() {
     super.disconnectedCallback();
+    PresenceCursorsElement.#connected.delete(this);
     this.#whileConnected?.abort();
     this.#share(void 0);
   }

@@ -34,6 +34,12 @@ export class CursorSender {
     }
   }
 
+  /** Does not wait for the previous reply or the interval, because a page that is being left runs no further task. */
+  hideNow(): void {
+    this.#position = null;
+    void this.#send(null);
+  }
+
   readonly repeat = (): void => {
     if (this.#position && performance.now() - this.#movedAt < IDLE_MS) {
       void this.#flush();

@@ -34,6 +34,13 @@ const STYLES = `
  * @slot - The content that users point at.
  */
 export class PresenceCursorsElement extends TopicElement {
+  static readonly #connected = new Set<PresenceCursorsElement>();
+
+  // The user can stay listed through their next page. The connection closes on this event too, so this listener must be added first.
+  static {
+    globalThis.addEventListener?.("pagehide", () => this.#connected.forEach(element => element.#room?.sender.hideNow()), { capture: true });
+  }
+
   readonly #layer = createPart("layer");
   readonly #cursors = new Map<string, Cursor>();
   readonly #content = new ContentIndex(this);
@@ -61,6 +68,7 @@ export class PresenceCursorsElement extends TopicElement {
   /** @internal */
   override connectedCallback(): void {
     super.connectedCallback();
+    PresenceCursorsElement.#connected.add(this);
     const { signal } = (this.#whileConnected = new AbortController());
     this.addEventListener("pointermove", event => event.isPrimary && this.#share(event), { signal, capture: true });
     this.addEventListener("pointerleave", () => this.#share(undefined), { signal });
@@ -73,6 +81,7 @@ export class PresenceCursorsElement extends TopicElement {
   /** @internal */
   override disconnectedCallback(): void {
     super.disconnectedCallback();
+    PresenceCursorsElement.#connected.delete(this);
     this.#whileConnected?.abort();
     this.#share(undefined);
   }
