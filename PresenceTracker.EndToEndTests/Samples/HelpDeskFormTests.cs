@@ -1,5 +1,6 @@
 using Microsoft.Playwright;
 using PresenceTracker.EndToEndTests.Browser;
+using PresenceTracker.EndToEndTests.Browser.Elements;
 using static Microsoft.Playwright.Assertions;
 
 namespace PresenceTracker.EndToEndTests.Samples;
@@ -53,6 +54,75 @@ public sealed class HelpDeskFormTests(Chromium chromium) : IClassFixture<Chromiu
         await EditTitleAsync(bob, "Refunded twice");
         await ClickAsync(bob, "Save");
         await Expect(bob.Locator("h1")).ToHaveTextAsync("Refunded twice");
+    }
+
+    [BrowserFact]
+    public async Task Saving_again_after_Back_conflicts_only_with_the_edit_of_another_form()
+    {
+        var (ann, bob) = (await OpenTicketAsync("Ann"), await OpenTicketAsync("Bob"));
+        await EditTitleAsync(ann, "Refundet");
+        await ClickAsync(ann, "Save");
+        await Expect(ann.Locator("h1")).ToHaveTextAsync("Refundet");
+        await EditTitleAsync(bob, "Rejected");
+
+        await SaveAfterBackAsync("Refunded");
+        await Expect(ann.Locator("h1")).ToHaveTextAsync("Refunded");
+
+        // Bob opened his form between Ann's two edits.
+        await ClickAsync(bob, "Save");
+        await Expect(bob.Locator("main")).ToContainTextAsync(Conflict);
+        await ClickAsync(bob, "Cancel");
+        await EditTitleAsync(bob, "Closed");
+        await ClickAsync(bob, "Save");
+        await Expect(bob.Locator("h1")).ToHaveTextAsync("Closed");
+
+        await SaveAfterBackAsync("Refunded today");
+        await Expect(ann.Locator("main")).ToContainTextAsync(Conflict);
+        await bob.ReloadAsync();
+        await Expect(bob.Locator("h1")).ToHaveTextAsync("Closed");
+
+        async Task SaveAfterBackAsync(string title)
+        {
+            await ann.GoBackAsync();
+            await ann.FillAsync("#Title", title);
+            await ann.RunAndWaitForResponseAsync(() => ClickAsync(ann, "Save"), response => response.Request.Method == "POST");
+        }
+    }
+
+    [BrowserFact]
+    public async Task A_text_that_fits_its_field_is_saved_although_the_browser_sends_two_characters_for_each_line_break()
+    {
+        var text = string.Join('\n', Enumerable.Repeat(new string('x', 94), 21)) + "!";
+        Assert.Equal(1_995, text.Length);
+        var ann = await OpenTicketAsync("Ann");
+        await Expect(ann.Locator("#Reply")).ToHaveAttributeAsync("maxlength", "2000");
+
+        await ann.FillAsync("#Reply", text);
+        await ClickAsync(ann, "Send");
+        await Expect(ann.Locator("[data-presence-anchor]")).ToHaveTextAsync([$"Ann: {text}"]);
+
+        await ClickAsync(ann, "Edit ticket");
+        await ann.FillAsync("#Description", text);
+        await ClickAsync(ann, "Save");
+        await Expect(ann.Locator("blockquote").First).ToHaveTextAsync(text);
+
+        await ann.Locator("#Reply")
+            .EvaluateAsync("(field, text) => { field.removeAttribute('maxlength'); field.value = text; }", $"{text}123456");
+        await ClickAsync(ann, "Send");
+        await Expect(ann.GetByRole(AriaRole.Alert)).ToContainTextAsync("maximum length of 2000");
+    }
+
+    [BrowserFact]
+    public async Task The_cursor_of_an_agent_who_opens_the_edit_page_disappears_from_the_ticket()
+    {
+        var (ann, bob) = (await OpenTicketAsync("Ann"), await OpenTicketAsync("Bob"));
+        await bob.GetByText("Edit ticket").HoverAsync();
+        await Expect(ann.Locator("[part=cursor]")).ToHaveTextAsync("Bob");
+
+        await ClickAsync(bob, "Edit ticket");
+        await bob.HasStateAsync("presence-avatars", "active");
+
+        await Expect(ann.Locator("[part=cursor]")).ToHaveCountAsync(0, new() { Timeout = CursorElementTests.BeforeExpiryMs });
     }
 
     [BrowserFact]

@@ -15,6 +15,9 @@ public sealed class Ticket
     /// <summary>Increases with each edit.</summary>
     public int Version { get; init; }
 
+    /// <summary>Identifies the form that made the last edit, and its agent. That form can be saved again without a conflict.</summary>
+    public string? LastEditedIn { get; init; }
+
     public List<Reply> Replies { get; } = [];
 }
 

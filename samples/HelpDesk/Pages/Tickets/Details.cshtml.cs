@@ -13,7 +13,7 @@ public sealed class DetailsModel(AppDb db) : TicketPage
     [BindProperty]
     public Guid FormId { get; set; } = Guid.NewGuid();
 
-    [BindProperty, Required, StringLength(2000)]
+    [BindProperty, Required, TextLength(2000)]
     public string Reply { get; set; } = "";
 
     public async Task<IActionResult> OnGetAsync(int id) => await TryLoadAsync(id) ? Page() : Denied();

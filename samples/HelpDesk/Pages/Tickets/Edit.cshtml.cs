@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Security.Claims;
 using HelpDesk.Data;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.AspNetCore.Mvc.RazorPages;
@@ -18,21 +19,35 @@ public sealed class EditModel(AppDb db) : TicketPage
     [FromQuery]
     public int? Version { get; set; }
 
+    /// <summary>Recognizes a second save of the same form, after Back or a double click.</summary>
+    [FromQuery]
+    public Guid? FormId { get; set; }
+
     [BindProperty, Required, StringLength(100)]
     public string Title { get; set; } = "";
 
-    [BindProperty, Required, StringLength(2000)]
+    [BindProperty, Required, TextLength(2000)]
     public string Description { get; set; } = "";
+
+    // Includes the agent, because another agent can open a copy of the URL.
+    private string OwnForm => $"{FormId} {User.FindFirstValue(ClaimTypes.NameIdentifier)}";
 
     public async Task<IActionResult> OnGetAsync()
     {
         if (await db.TicketsOf(User).SingleOrDefaultAsync(ticket => ticket.Id == Id) is not { } found)
             return Denied();
-        if (Version is null)
-            return RedirectToPage(new { Id, version = found.Version });
+        if (Version is null || FormId is null)
+            return RedirectToPage(
+                new
+                {
+                    Id,
+                    version = found.Version,
+                    formId = Guid.NewGuid(),
+                }
+            );
 
         (Title, Description) = (found.Title, found.Description);
-        return found.Version == Version ? Page() : Conflict();
+        return found.Version == Version || found.LastEditedIn == OwnForm ? Page() : Conflict();
     }
 
     public async Task<IActionResult> OnPostAsync()
@@ -41,18 +56,16 @@ public sealed class EditModel(AppDb db) : TicketPage
             return Page();
 
         // Presence shows who else is editing, but it is not a lock.
-        var stored = db.TicketsOf(User).Where(ticket => ticket.Id == Id);
-        await stored
-            .Where(ticket => ticket.Version == Version)
+        var updatedRows = await db.TicketsOf(User)
+            .Where(ticket => ticket.Id == Id)
+            .Where(ticket => ticket.Version == Version || ticket.LastEditedIn == OwnForm)
             .ExecuteUpdateAsync(row =>
                 row.SetProperty(ticket => ticket.Title, Title)
                     .SetProperty(ticket => ticket.Description, Description)
                     .SetProperty(ticket => ticket.Version, ticket => ticket.Version + 1)
+                    .SetProperty(ticket => ticket.LastEditedIn, OwnForm)
             );
-
-        // Also true for the second request of a double click, which updates no row.
-        var isSaved = await stored.AnyAsync(ticket => ticket.Title == Title && ticket.Description == Description);
-        return isSaved ? RedirectToPage("Details", new { Id }) : Conflict();
+        return updatedRows > 0 ? RedirectToPage("Details", new { Id }) : Conflict();
     }
 
     private PageResult Conflict()
