@@ -46,7 +46,12 @@ internal sealed class TeamChatTab
 
     public ILocator FriendStatuses => ByLabel("Friends").Locator("small");
 
-    public ILocator Messages => Page.Locator("article p");
+    /// <summary>The messages that the server has stored.</summary>
+    public ILocator Messages => Page.Locator("article:not(.pending) p");
+
+    public ILocator PendingMessages => Page.Locator("article.pending p");
+
+    public ILocator Alerts => Page.GetByRole(AriaRole.Alert);
 
     public ILocator MessageInput => ByLabel("Message");
 
@@ -55,13 +60,15 @@ internal sealed class TeamChatTab
     public ILocator OwnStatus => ByLabel("Your status").Locator("option:checked");
 
     /// <summary>Opens a tab and signs in. The tab simulates an active user until <see cref="SetIdleAsync"/> is called.</summary>
-    public static async Task<TeamChatTab> OpenAsync(Chromium chromium, string url, string userName)
+    /// <param name="prepare">Runs before the page loads.</param>
+    public static async Task<TeamChatTab> OpenAsync(Chromium chromium, string url, string userName, Func<IPage, Task>? prepare = null)
     {
         var page = await chromium.NewPageAsync(new() { Locale = "en-US" });
         var tab = new TeamChatTab(page, userName);
         await page.AddInitScriptAsync(
             "setInterval(() => window.isIdle || document.dispatchEvent(new Event('pointermove', { bubbles: true })), 200)"
         );
+        await (prepare?.Invoke(page) ?? Task.CompletedTask);
         await page.GotoAsync(url);
         await Expect(page.GetByText("For demonstration only")).ToBeVisibleAsync();
         await Expect(tab.ByLabel("Your name")).ToBeFocusedAsync();
@@ -72,6 +79,10 @@ internal sealed class TeamChatTab
     }
 
     public ILocator ByLabel(string label) => Page.GetByLabel(label, new() { Exact = true });
+
+    public ILocator MessagesOf(string author) => Page.Locator($"article:not(.pending):has(.name:text-is('{author}')) p");
+
+    public Task<string> ReadUserIdAsync() => Page.EvaluateAsync<string>("sessionStorage.getItem('userId')");
 
     public Task SetIdleAsync(bool isIdle) => Page.EvaluateAsync("isIdle => window.isIdle = isIdle", isIdle);
 
@@ -92,8 +103,11 @@ internal sealed class TeamChatTab
     public async Task ChooseStatusAsync(string key, string expected)
     {
         await ByLabel("Your status").PressAsync(key);
-        await Expect(OwnStatus).ToHaveTextAsync(expected);
+        await HasStoredStatusAsync(expected);
     }
+
+    public Task HasStoredStatusAsync(string expected) =>
+        Expect(Page.Locator(".account select:not([aria-busy=true]) option:checked")).ToHaveTextAsync(expected);
 
     /// <summary>Opens the dialog of a user in a list, and presses one of its buttons.</summary>
     public async Task PressInUserDialogAsync(string list, string userName, string button)

@@ -1,16 +1,14 @@
 using System.Web;
 using Microsoft.Playwright;
 using PresenceTracker.EndToEndTests.Browser;
-using PresenceTracker.EndToEndTests.Packages;
 using static Microsoft.Playwright.Assertions;
 
 namespace PresenceTracker.EndToEndTests.Samples;
 
-/// <summary>Builds the TeamChat sample outside the repository, and uses it as three users. Each step continues from the last.</summary>
+/// <summary>Uses the TeamChat sample as three users. Each step continues from the last.</summary>
 /// <remarks>It runs alone, because a tab that stalls for 12 s misses a token renewal, and its user leaves.</remarks>
-public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITestOutputHelper output)
-    : IClassFixture<PackageFolder>,
-        IClassFixture<Chromium>
+[Collection(TeamChatCollection.Name)]
+public sealed class TeamChatTests(TeamChatBuild build, Chromium chromium, ITestOutputHelper output) : IClassFixture<Chromium>
 {
     private const string CatName = "Cat <img src=x onerror=injected()>";
     private const string Markup = "<b>bold</b> &amp; <script>injected()</script>";
@@ -25,7 +23,7 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
         }
         """;
 
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan StartTimeout = TeamChatBuild.StartTimeout;
 
     private readonly int _port = FreePorts.TakeRange(5);
 
@@ -34,10 +32,7 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
     [Fact]
     public async Task Three_users_can_use_every_feature_and_their_pages_recover_when_a_node_is_killed()
     {
-        using var folder = new TestFolder();
-        var programs = await UserPrograms.WithPackagesAsync(folder.FullName, await packages.PackedAsync());
-        await programs.AddTeamChatAsync();
-        await using var launcher = programs.Start("Launcher", $"--port={_port}", "--TokenSeconds=18", "--IdleSeconds=2");
+        await using var launcher = build.StartLauncher($"--port={_port}", "--TokenSeconds=18", "--IdleSeconds=2");
         try
         {
             await launcher.PrintsAsync("TeamChat is ready", StartTimeout);
@@ -86,10 +81,13 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
         await RemoteBrowser.TypeAsync(dan.Page, "one\ntwo\nthree");
         await dan.Page.EvaluateAsync("location.hash = ''");
         await Expect(dan.MessageInput).ToBeEmptyAsync();
+        await Expect(dan.PendingMessages).ToHaveCountAsync(0);
+
+        // The retry goes to the channel of each line, and keeps their order.
         await (await post.Task.InTime()).AbortAsync();
-        await Expect(dan.Page.Locator(".composer").GetByRole(AriaRole.Alert)).ToContainTextAsync("The server does not respond.");
         await dan.Page.EvaluateAsync("location.hash = 'random'");
-        await Expect(dan.MessageInput).ToHaveValueAsync("one two three");
+        await Expect(dan.Messages).ToHaveTextAsync(["good day", "how are you", "one", "two"]);
+        await Expect(dan.MessageInput).ToHaveValueAsync("three");
         Assert.Empty(dan.ScriptErrors);
     }
 

@@ -7,6 +7,7 @@ namespace TeamChat;
 internal static class ChatApi
 {
     private const int MessageLengthMax = 2_000;
+    private const int ClientIdLengthMax = 64;
     private const int MembersPerPage = 50;
 
     public static RouteGroupBuilder MapChatApi(this WebApplication app)
@@ -16,6 +17,7 @@ internal static class ChatApi
         api.MapPut("/me/status", SetStatusAsync);
         api.MapPut("/me/contacts/{contactId}", SetRelationAsync);
         api.MapPut("/me/channels/{name}", JoinChannelAsync);
+        api.MapGet("/users/{userId}", GetUserAsync);
         api.MapGet("/channels/{name}/members", GetMembersAsync);
         api.MapGet("/channels/{name}/messages", GetMessagesAsync);
         api.MapPost("/channels/{name}/messages", SendMessageAsync);
@@ -76,6 +78,9 @@ internal static class ChatApi
         return Results.NoContent();
     }
 
+    private static async Task<object> GetUserAsync(string userId, ClaimsPrincipal user, ChatDatabase database) =>
+        new { IsStatusVisible = await database.MaySeeStatusesAsync(user.Id(), [userId]) };
+
     // The pages include online members, and continue after a member instead of at an offset. They therefore do not shift when users come
     // online, go offline or join the channel.
     private static async Task<IResult> GetMembersAsync(
@@ -93,8 +98,8 @@ internal static class ChatApi
         return Results.Ok(new { Members = members.Take(MembersPerPage), HasMore = members.Count > MembersPerPage });
     }
 
-    private static async Task<IResult> GetMessagesAsync(string name, ChatDatabase database) =>
-        Channel.Find(name) is null ? UnknownChannel(name) : Results.Ok(await database.GetMessagesAsync(name));
+    private static async Task<IResult> GetMessagesAsync(string name, ClaimsPrincipal user, ChatDatabase database) =>
+        Channel.Find(name) is null ? UnknownChannel(name) : Results.Ok(await database.GetMessagesAsync(name, user.Id()));
 
     private static async Task<IResult> SendMessageAsync(
         string name,
@@ -108,10 +113,14 @@ internal static class ChatApi
             return UnknownChannel(name);
         if (request.Text?.Trim() is not { Length: > 0 and <= MessageLengthMax } text)
             return Results.Problem($"A message must have 1 to {MessageLengthMax} characters.", statusCode: 400);
+        if (request.ClientId is not { Length: > 0 and <= ClientIdLengthMax } clientId)
+            return Results.Problem($"A message must have a clientId of 1 to {ClientIdLengthMax} characters.", statusCode: 400);
 
-        await database.AddMessageAsync(name, user.Id(), text);
+        var message = await database.GetOrAddMessageAsync(name, user.Id(), clientId, text);
+
+        // Also for a retry, because the node that stored the message may have crashed before it published.
         await tracker.PublishChangedAsync(channel.Topic);
-        return Results.NoContent();
+        return Results.Ok(message);
     }
 
     private static IResult UnknownChannel(string name) => Results.Problem($"The channel '{name}' does not exist.", statusCode: 404);
@@ -124,5 +133,5 @@ internal static class ChatApi
 
     private sealed record RelationRequest(string? Relation);
 
-    private sealed record MessageRequest(string? Text);
+    private sealed record MessageRequest(string? ClientId, string? Text);
 }

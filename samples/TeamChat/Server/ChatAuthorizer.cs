@@ -23,14 +23,11 @@ internal sealed class ChatAuthorizer(ChatDatabase database, Tracker tracker) : I
         PresenceCaller caller,
         IReadOnlyCollection<string> keys,
         CancellationToken cancellationToken
-    )
-    {
-        var visible = await database.FindFriendsAndFellowMembersAsync(caller.UserId!, keys);
-        return await AllowIf(
-            !keys.Except(visible.Append(caller.UserId)).Any(),
+    ) =>
+        await AllowIf(
+            await database.MaySeeStatusesAsync(caller.UserId!, keys),
             "You can only see the status of your friends, and of the members of your channels."
         );
-    }
 
     // Chat messages go through the HTTP API, which stores them.
     public ValueTask<PresenceAccess> MaySendAsync(

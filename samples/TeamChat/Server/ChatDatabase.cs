@@ -6,6 +6,9 @@ namespace TeamChat;
 /// <summary>Stores what must outlive a connection: users, settings, channel members and messages. All nodes share one database.</summary>
 internal sealed class ChatDatabase(string connectionString)
 {
+    private const string SelectMessages =
+        "SELECT Messages.Id, ClientId, AuthorId, Name AS AuthorName, Text, SentAt FROM Messages JOIN Users ON Users.Id = AuthorId";
+
     public static async Task<ChatDatabase> OpenAsync(string file)
     {
         var database = new ChatDatabase(new SqliteConnectionStringBuilder { DataSource = file }.ConnectionString);
@@ -14,7 +17,10 @@ internal sealed class ChatDatabase(string connectionString)
             PRAGMA journal_mode = WAL;
             CREATE TABLE IF NOT EXISTS Users (Id TEXT PRIMARY KEY, Name TEXT, Status TEXT);
             CREATE TABLE IF NOT EXISTS Contacts (UserId TEXT, ContactId TEXT, Relation TEXT, PRIMARY KEY (UserId, ContactId));
-            CREATE TABLE IF NOT EXISTS Messages (Id INTEGER PRIMARY KEY, Channel TEXT, AuthorId TEXT, Text TEXT, SentAt INTEGER);
+            CREATE TABLE IF NOT EXISTS Messages (
+                Id INTEGER PRIMARY KEY, Channel TEXT, AuthorId TEXT, ClientId TEXT, Text TEXT, SentAt INTEGER,
+                UNIQUE (Channel, AuthorId, ClientId)
+            );
             CREATE TABLE IF NOT EXISTS Members (Channel TEXT, UserId TEXT, PRIMARY KEY (UserId, Channel));
             CREATE INDEX IF NOT EXISTS UsersByName ON Users (Name COLLATE NOCASE, Id);
             CREATE INDEX IF NOT EXISTS ContactsByContact ON Contacts (ContactId);
@@ -87,9 +93,10 @@ internal sealed class ChatDatabase(string connectionString)
             }
         );
 
-    /// <summary>Returns those of the IDs that are friends of the user, or members of one of the user's channels.</summary>
-    public Task<List<string>> FindFriendsAndFellowMembersAsync(string userId, IEnumerable<string> ids) =>
-        QueryAsync<string>(
+    /// <summary>Whether each ID is that of the user, of a friend, or of a member of one of the user's channels.</summary>
+    public async Task<bool> MaySeeStatusesAsync(string userId, IReadOnlyCollection<string> ids)
+    {
+        var visible = await QueryAsync<string>(
             """
             SELECT ContactId FROM Contacts WHERE UserId = @userId AND Relation = 'friend' AND ContactId IN @ids
             UNION SELECT Other.UserId FROM Members AS Own JOIN Members AS Other USING (Channel)
@@ -97,28 +104,40 @@ internal sealed class ChatDatabase(string connectionString)
             """,
             new { userId, ids }
         );
+        return !ids.Except([userId, .. visible]).Any();
+    }
 
-    public Task AddMessageAsync(string channel, string authorId, string text) =>
-        ExecuteAsync(
-            "INSERT INTO Messages VALUES (NULL, @channel, @authorId, @text, unixepoch() * 1000)",
+    /// <summary>Stores a message, unless this is a retry of one that is already stored.</summary>
+    public async Task<Message> GetOrAddMessageAsync(string channel, string authorId, string clientId, string text)
+    {
+        var messages = await QueryAsync<Message>(
+            $"""
+            INSERT OR IGNORE INTO Messages VALUES (NULL, @channel, @authorId, @clientId, @text, unixepoch() * 1000);
+            {SelectMessages} WHERE Channel = @channel AND AuthorId = @authorId AND ClientId = @clientId
+            """,
             new
             {
                 channel,
                 authorId,
+                clientId,
                 text,
             }
         );
+        return messages.Single();
+    }
 
-    /// <summary>Returns the latest 50 messages, oldest first.</summary>
-    public Task<List<Message>> GetMessagesAsync(string channel) =>
+    /// <summary>Returns the latest 50 messages whose authors the reader has not blocked, oldest first.</summary>
+    public Task<List<Message>> GetMessagesAsync(string channel, string readerId) =>
         QueryAsync<Message>(
-            """
+            $"""
             SELECT * FROM (
-                SELECT Messages.Id, AuthorId, Name AS AuthorName, Text, SentAt FROM Messages JOIN Users ON Users.Id = AuthorId
-                WHERE Channel = @channel ORDER BY Messages.Id DESC LIMIT 50
+                {SelectMessages}
+                WHERE Channel = @channel
+                    AND AuthorId NOT IN (SELECT ContactId FROM Contacts WHERE UserId = @readerId AND Relation = 'blocked')
+                ORDER BY Messages.Id DESC LIMIT 50
             ) ORDER BY Id
             """,
-            new { channel }
+            new { channel, readerId }
         );
 
     private async Task<int> ExecuteAsync(string sql, object? parameters = null)

@@ -10,8 +10,9 @@ internal sealed record Contact(string Id, string Name, string Relation);
 /// <summary>A user who has opened a channel at least once.</summary>
 internal sealed record Member(string Id, string Name);
 
+/// <param name="ClientId">The random ID that the author's page has given the message.</param>
 /// <param name="SentAt">Unix time in milliseconds.</param>
-internal sealed record Message(long Id, string AuthorId, string AuthorName, string Text, long SentAt);
+internal sealed record Message(long Id, string ClientId, string AuthorId, string AuthorName, string Text, long SentAt);
 
 /// <summary>What other users see of one browser tab.</summary>
 internal sealed record MemberMeta(string Name, bool Idle, bool DoNotDisturb, bool Simulated)

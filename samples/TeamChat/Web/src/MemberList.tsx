@@ -8,6 +8,9 @@ import { ErrorText, IconButton } from "./widgets";
 
 const ROW_HEIGHT = 48;
 
+/** The server counts only this many matches of a search. */
+const MATCHES_MAX = 100;
+
 /** The values of the server's `MemberMeta.Group`. */
 const GROUP_LABELS = { here: STATUS_LABELS.online, idle: STATUS_LABELS.away, busy: STATUS_LABELS.doNotDisturb };
 
@@ -21,6 +24,16 @@ export function MemberList({ channel, onSelect }: { channel: Channel; onSelect: 
   const { scrollRef, users, offset, rows, height, total, hasMore, groups, isLoading, status, error } =
     usePresenceList<MemberMeta>(channel.topic, { rowHeight: ROW_HEIGHT, search, group });
   const stored = useStoredMembers(channel, search);
+
+  // While a group is selected, hasMore is about that group. The others are counted among the first matches of all groups.
+  const counted = [...groups.values()].reduce((sum, count) => sum + count, 0);
+  const areOthersCutOff = group !== undefined && search.trim() !== "" && counted >= MATCHES_MAX;
+
+  function describeCount(name: string): string {
+    const isLowerBound = hasMore || (areOthersCutOff && name !== group);
+    return `${(groups.get(name) ?? 0).toLocaleString()}${isLowerBound ? "+" : ""}`;
+  }
+
   return (
     <aside id="members" popover="auto" aria-label="Members">
       <header>
@@ -40,7 +53,7 @@ export function MemberList({ channel, onSelect }: { channel: Channel; onSelect: 
         <div className="groups">
           {Object.entries(GROUP_LABELS).map(([name, label]) => (
             <button key={name} aria-pressed={name === group} onClick={() => setGroup(name === group ? undefined : name)}>
-              <strong>{isLoading ? "–" : (groups.get(name) ?? 0).toLocaleString()}</strong> {label}
+              <strong>{isLoading ? "–" : describeCount(name)}</strong> {label}
             </button>
           ))}
         </div>

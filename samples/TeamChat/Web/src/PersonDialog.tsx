@@ -1,14 +1,17 @@
 import { useEffect, useRef } from "react";
 import { callApi } from "./api";
-import { useAction, useStatus } from "./hooks";
-import { type Person, type Relation, STATUS_LABELS } from "./model";
+import { useAction, useStatus, useStoredData } from "./hooks";
+import { type Person, type Relation, STATUS_LABELS, topicOfUser } from "./model";
 import { useProfile } from "./ProfileProvider";
 import { Avatar, ErrorText, IconButton } from "./widgets";
 
 /** Shows a user, with buttons to add them as a friend or block them. */
 export function PersonDialog({ person, onClose }: { person: Person; onClose: () => void }) {
   const { user, contacts } = useProfile();
-  const seenStatus = useStatus(person.id);
+
+  // A user whose status is private looks offline in a keys view, so the page first asks whether it may see the status.
+  const access = useStoredData<{ isStatusVisible: boolean }>(`users/${person.id}`, topicOfUser(user.id));
+  const seenStatus = useStatus(access.data?.isStatusVisible ? person.id : undefined);
   const { run, error } = useAction();
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
@@ -36,7 +39,7 @@ export function PersonDialog({ person, onClose }: { person: Person; onClose: () 
           <p className="hint">Blocking hides their messages from you, and you appear offline to each other.</p>
         </>
       )}
-      <ErrorText error={error} />
+      <ErrorText error={error ?? access.error} />
     </dialog>
   );
 }

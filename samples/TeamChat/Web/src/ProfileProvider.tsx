@@ -1,6 +1,6 @@
 import { createContext, type ReactNode, use } from "react";
 import { useStoredData } from "./hooks";
-import type { Profile } from "./model";
+import { type Profile, topicOfUser } from "./model";
 import { ErrorText } from "./widgets";
 
 const ProfileContext = createContext<Profile | undefined>(undefined);
@@ -9,7 +9,7 @@ const ProfileContext = createContext<Profile | undefined>(undefined);
 export const useProfile = (): Profile => use(ProfileContext)!;
 
 export function ProfileProvider({ userId, children }: { userId: string; children: ReactNode }) {
-  const { data: profile, error } = useStoredData<Profile>("me", `user:${userId}`);
+  const { data: profile, error } = useStoredData<Profile>("me", topicOfUser(userId));
   return (
     <>
       <ErrorText error={error} />

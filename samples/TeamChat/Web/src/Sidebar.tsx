@@ -1,7 +1,9 @@
 import { usePresenceCounts } from "presence-tracker-client/react";
+import { type ChangeEvent, useOptimistic, useTransition } from "react";
+import { mutate } from "swr";
 import { callApi, signOut } from "./api";
 import { useAction, useStatus } from "./hooks";
-import { type Channel, type MemberMeta, type Person, STATUS_LABELS } from "./model";
+import { type Channel, type ChosenStatus, type MemberMeta, type Person, type Profile, STATUS_LABELS } from "./model";
 import { PersonWithStatus } from "./PersonWithStatus";
 import { useProfile } from "./ProfileProvider";
 import { Avatar, ErrorText, IconButton, PersonRow } from "./widgets";
@@ -53,11 +55,27 @@ function ChannelList({ current }: { current: Channel }) {
   );
 }
 
+async function saveStatus(status: ChosenStatus): Promise<void> {
+  await callApi("PUT", "me/status", { status });
+  await mutate<Profile>("me", profile => profile && { ...profile, user: { ...profile.user, status } });
+}
+
 function Account() {
   const { user } = useProfile();
   const statusSeenByOthers = useStatus(user.id);
   const { run, error } = useAction();
-  const setStatus = (status: string) => run(() => callApi("PUT", "me/status", { status }));
+  const [shownStatus, showStatus] = useOptimistic(user.status);
+  const [isSaving, startSaving] = useTransition();
+
+  // The selector shows a choice at once. Otherwise the next arrow key would start from the previous status.
+  function choose(event: ChangeEvent<HTMLSelectElement>): void {
+    const status = event.target.value as ChosenStatus;
+    startSaving(async () => {
+      showStatus(status);
+      await run(() => saveStatus(status));
+    });
+  }
+
   return (
     <>
       <ErrorText error={error} />
@@ -65,7 +83,7 @@ function Account() {
         <Avatar name={user.name} status={statusSeenByOthers} />
         <div className="lines">
           <bdi className="name truncate">{user.name}</bdi>
-          <select aria-label="Your status" value={user.status} onChange={event => setStatus(event.target.value)}>
+          <select aria-label="Your status" aria-busy={isSaving} value={shownStatus} onChange={choose}>
             <option value="online">{statusSeenByOthers === "away" ? STATUS_LABELS.away : STATUS_LABELS.online}</option>
             <option value="doNotDisturb">{STATUS_LABELS.doNotDisturb}</option>
             <option value="invisible">{STATUS_LABELS.invisible}</option>

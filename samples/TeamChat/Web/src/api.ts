@@ -3,6 +3,12 @@
 // Without it, one request to a frozen node would hold up all later messages.
 const TIMEOUT_MS = 15_000;
 
+// The token has expired, the request has timed out, or a rate limit applies.
+const TEMPORARY_CLIENT_ERRORS = [401, 408, 429];
+
+/** The server has rejected the request, so a retry would fail too. After any other error, the request may have succeeded. */
+export class RejectedError extends Error {}
+
 let latest = { token: "", reuseUntil: 0 };
 
 export const getSignedInUserId = (): string | null => sessionStorage.getItem("userId");
@@ -47,7 +53,9 @@ async function fetchJson<T>(method: string, path: string, body?: object, headers
   });
   const json: unknown = response.headers.get("Content-Type")?.includes("json") ? await response.json() : undefined;
   if (!response.ok) {
-    throw new Error((json as { detail?: string } | undefined)?.detail ?? `The request failed with HTTP status ${response.status}.`);
+    const reason = (json as { detail?: string } | undefined)?.detail ?? `The request failed with HTTP status ${response.status}.`;
+    const isTemporary = response.status >= 500 || TEMPORARY_CLIENT_ERRORS.includes(response.status);
+    throw isTemporary ? new Error(reason) : new RejectedError(reason);
   }
 
   return json as T;

@@ -1,6 +1,11 @@
 /** Every open tab joins this topic, so friends see its status whichever channel it shows. */
 export const TEAM_TOPIC = "team";
 
+/** A private topic that notifies a user's tabs when their settings change. */
+export const topicOfUser = (userId: string): string => `user:${userId}`;
+
+export const messagesPathOf = (channel: string): string => `channels/${channel}/messages`;
+
 export const STATUS_LABELS = {
   online: "Online",
   away: "Away",
@@ -10,6 +15,7 @@ export const STATUS_LABELS = {
 } as const;
 
 export type Status = keyof typeof STATUS_LABELS;
+export type ChosenStatus = "online" | "doNotDisturb" | "invisible";
 export type Relation = "friend" | "blocked";
 
 export interface Person {
@@ -23,8 +29,17 @@ export interface Channel {
   topic: string;
 }
 
+/** A message that the server has not confirmed. */
+export interface PendingMessage {
+  /** A random ID, which every retry repeats. */
+  clientId: string;
+  channel: string;
+  text: string;
+}
+
 export interface Message {
   id: number;
+  clientId: string;
   authorId: string;
   authorName: string;
   text: string;
@@ -32,7 +47,7 @@ export interface Message {
 }
 
 export interface Profile {
-  user: Person & { status: "online" | "doNotDisturb" | "invisible" };
+  user: Person & { status: ChosenStatus };
   contacts: (Person & { relation: Relation })[];
   channels: Channel[];
   idleSeconds: number;
