@@ -82,7 +82,7 @@ internal static class ChatHistoryApplication
 
         function Page() {
           const [room, setRoom] = useState("acme/general");
-          return <><button id="change" onClick={() => setRoom(room === "acme/general" ? "b" : "acme/general")}>{room}</button><ChatRoom room={room} /></>;
+          return <><button id="change" onClick={() => setRoom(room === "acme/general" ? "b" : "acme/general")}>{room}</button><ChatRoom room={room} userId="ann" /></>;
         }
 
         createRoot(document.querySelector("main"))

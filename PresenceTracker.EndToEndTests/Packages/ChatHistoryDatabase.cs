@@ -9,8 +9,9 @@ internal sealed class ChatHistoryDatabase
     {
         ConnectionString = $"Data Source={Path.Combine(folder, "chat.db")}";
         Query("PRAGMA journal_mode = WAL");
-        Query("CREATE TABLE Lines (Id INTEGER PRIMARY KEY, Room TEXT, Author TEXT, Text TEXT)");
-        Query("INSERT INTO Lines VALUES (1 << 60, '', '', '')");
+        Query("CREATE TABLE Lines (Id INTEGER PRIMARY KEY, Room TEXT, Author TEXT, Text TEXT, Sender TEXT, ClientId TEXT)");
+        Query("CREATE UNIQUE INDEX LinesByClientId ON Lines (Room, Sender, ClientId)");
+        Query("INSERT INTO Lines VALUES (1 << 60, '', '', '', '', '')");
     }
 
     public string ConnectionString { get; }

@@ -30,9 +30,52 @@ public sealed class ReactHistoryTests(Chromium chromium) : IClassFixture<Chromiu
         await RemoteBrowser.TypeAsync(page, "four\n\nfive\n");
         await lines.ToHaveTextAsync(["Ann: one", "Ann: two", "Ann: three", "Ann: four", "Ann: five"]);
 
-        browser.LinkOf(page).Partition();
-        await RemoteBrowser.TypeAsync(page, "six\n");
-        await Assertions.Expect(page.GetByText("Not sent: six")).ToBeVisibleAsync();
+        await page.GetByLabel("Message").FillAsync(" ");
+        await page.Keyboard.TypeAsync("\nsix\n");
+        await Assertions.Expect(page.GetByText("Not sent")).ToContainTextAsync("A message must have 1 to 2,000 characters.");
+        await Assertions.Expect(page.Locator("[role=log] p").Last).ToHaveTextAsync("Ann: six");
+        await page.GetByText("Discard").ClickAsync();
+        await Assertions.Expect(page.GetByText("Not sent")).ToHaveCountAsync(0);
+    }
+
+    [BrowserFact]
+    public async Task Pending_lines_survive_a_reload_and_a_line_whose_reply_was_lost_is_saved_once()
+    {
+        using var folder = new TestFolder();
+        var database = new ChatHistoryDatabase(folder.FullName);
+        await using var server = await StartAsync(database);
+        await using var browser = new RemoteBrowser(chromium);
+        var page = await browser.OpenAsync($"{server.Url}");
+        var script = new PageAddScriptTagOptions { Content = await ChatHistoryApplication.BundleReactPageAsync() };
+        var (link, lines) = (browser.LinkOf(page), Assertions.Expect(page.Locator("[role=log] p")));
+        await page.AddScriptTagAsync(script);
+        await Assertions.Expect(page.GetByLabel("Message")).ToBeVisibleAsync();
+        await page.GetByLabel("Message").PressSequentiallyAsync("one\n");
+        await lines.ToHaveTextAsync(["Ann: one"]);
+
+        // The next line is sent only after the reply to this one, which can arrive later than the line itself.
+        await page.WaitForFunctionAsync("Object.values(sessionStorage).includes('[]')");
+        link.DropsReplies = true;
+        await page.GetByLabel("Message").PressSequentiallyAsync("two\nthree\n");
+        await Expect.UntilAsync(() => database.Count >= 2, "the second line to be saved");
+        link.Partition();
+        await Assertions.Expect(page.GetByText("Sending")).ToHaveTextAsync(["Sending: two", "Sending: three"]);
+
+        link.Heal();
+        await lines.ToHaveTextAsync(["Ann: one", "Ann: two", "Ann: three"]);
+        await Assertions.Expect(page.GetByText("Sending")).ToHaveCountAsync(0);
+
+        link.Partition();
+        await page.GetByLabel("Message").PressSequentiallyAsync("four\nfour\n");
+        await Assertions.Expect(page.GetByText("Sending")).ToHaveCountAsync(2);
+        await page.GotoAsync("about:blank");
+        link.Heal();
+        await page.GotoAsync($"{link.Url}");
+        await page.AddScriptTagAsync(script);
+
+        string[] expected = ["Ann: one", "Ann: two", "Ann: three", "Ann: four", "Ann: four"];
+        await lines.ToHaveTextAsync(expected);
+        Assert.Equal(expected, database.LinesOf(ChatHistoryApplication.FirstRoom));
     }
 
     private static Task<HubApp> StartAsync(ChatHistoryDatabase database)
