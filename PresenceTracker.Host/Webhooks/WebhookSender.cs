@@ -10,6 +10,7 @@ using System.Text.Json;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Handlers;
 using PresenceTracker.Host.Http;
+using PresenceTracker.Protocol.Presences;
 using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Host.Webhooks;
@@ -17,8 +18,15 @@ namespace PresenceTracker.Host.Webhooks;
 /// <summary>
 /// Posts events to a receiver, with the signatures and the retry rules of Standard Webhooks (standardwebhooks.com). Thread-safe.
 /// </summary>
+/// <remarks>
+/// If the receiver fails to process a batch, one of its events may be the cause. Each is then posted alone, and retried like a handler's
+/// event, so that it delays only its own key. Any other failure concerns the endpoint, and the batch is retried as a whole.
+/// </remarks>
 internal sealed partial class WebhookSender : IEventReceiver, IDisposable
 {
+    /// <summary>The name under which the nodes register as reporters, and that the log shows.</summary>
+    public const string Name = "webhooks";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
     // Longer than a backoff plus the timeout. If no attempt has failed for this long, nothing is being retried.
@@ -32,6 +40,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
     private readonly TimeProvider _clock;
     private readonly ILogger _logger;
     private readonly HttpClient _http;
+    private readonly HandlerCalls _singleEvents;
     private readonly NodeMeter _meter;
     private readonly Counter<long> _sent;
     private readonly Counter<long> _dropped;
@@ -69,6 +78,8 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             _http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(user)));
         }
 
+        // The metric of failing requests reports an outage, so the health check does not.
+        _singleEvents = new HandlerCalls(new SingleEventHandler(this), Name, clock, new HandlerOutages(), logger);
         _meter = new NodeMeter(node);
         _sent = _meter.Counter("presence.webhooks.sent", "{event}", "Events that the webhook receiver accepted.");
         _dropped = _meter.Counter(
@@ -100,6 +111,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
         Delivered,
         Dropped,
         TooLarge,
+        Unprocessed,
     }
 
     /// <summary>Completes when the receiver has answered 410, which asks for no more requests.</summary>
@@ -112,32 +124,45 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
     public void CountDropped(int count) => _dropped.Add(count, _meter.Node);
 
     /// <param name="isRetry">Whether the caller is making up for events that were dropped earlier. There is then only one attempt.</param>
-    /// <returns>False if any event was dropped.</returns>
-    public async Task<bool> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken)
+    public async Task<BatchResult> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken)
     {
-        var outcome = await PostAsync(events.Count, Write, isRetry, cancellationToken);
-        if (outcome != Outcome.TooLarge)
-            return outcome == Outcome.Delivered;
-
-        // After a 413, send each half separately. Many web frameworks accept at most 100 KB by default.
-        var isFirstHalfDelivered = await SendAsync([.. events.Take(events.Count / 2)], isRetry, cancellationToken);
-        return await SendAsync([.. events.Skip(events.Count / 2)], isRetry, cancellationToken) && isFirstHalfDelivered;
-
-        void Write(Utf8JsonWriter json)
+        var indexesByIsAlone = Enumerable.Range(0, events.Count).ToLookup(index => !isRetry && _singleEvents.IsPending(events[index]));
+        List<int> together = [.. indexesByIsAlone[false]];
+        List<int> alone = [.. indexesByIsAlone[true]];
+        List<int> dropped = [];
+        var outcomes = await PostBatchAsync(together.ConvertAll(index => events[index]), isRetry, cancellationToken);
+        foreach (var (index, outcome) in together.Zip(outcomes))
         {
-            foreach (var (change, key) in events)
-                EventJson.Write(json, change, key);
+            if (outcome == Outcome.Delivered)
+                _singleEvents.OnDelivered(events[index]);
+            else if (outcome == Outcome.Unprocessed)
+                alone.Add(index);
+            else
+                dropped.Add(index);
         }
+
+        var singles = await _singleEvents.HandleAsync(
+            alone.ConvertAll(index => events[index]),
+            mayPause: together.Count == 0,
+            cancellationToken
+        );
+        cancellationToken.ThrowIfCancellationRequested();
+        dropped.AddRange(singles.Dropped.Select(position => alone[position]));
+
+        // With isRetry, the batch stands in for events that were dropped earlier, and those have already been counted.
+        if (!isRetry && dropped.Count > 0)
+            CountDropped(dropped.Count);
+        return new BatchResult([.. singles.Postponed.Select(position => alone[position])], dropped);
     }
 
-    async Task<BatchResult> IEventReceiver.SendAsync(
-        IReadOnlyList<HandlerEvent> events,
-        bool isRetry,
-        CancellationToken cancellationToken
-    ) => new(Postponed: [], Dropped: await SendAsync(events, isRetry, cancellationToken) ? [] : [.. Enumerable.Range(0, events.Count)]);
-
-    public async Task<bool> ResetAsync(DateTimeOffset before, bool isRetry, CancellationToken cancellationToken) =>
-        await PostAsync(1, json => EventJson.WriteReset(json, before), isRetry, cancellationToken) == Outcome.Delivered;
+    public async Task<bool> ResetAsync(DateTimeOffset before, bool isRetry, CancellationToken cancellationToken)
+    {
+        var body = BodyOf(json => EventJson.WriteReset(json, before));
+        var isDelivered = await PostAsync(count: 1, body, isRetry, canPostAlone: false, cancellationToken) == Outcome.Delivered;
+        if (!isDelivered && !isRetry)
+            CountDropped(1);
+        return isDelivered;
+    }
 
     public void Dispose()
     {
@@ -145,9 +170,35 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
         _meter.Dispose();
     }
 
-    private async Task<Outcome> PostAsync(int count, Action<Utf8JsonWriter> write, bool isRetry, CancellationToken cancellationToken)
+    // Frameworks return these for an exception of the application's code, and for a body that fails its validation.
+    private static bool MayBeCausedByEvent(HttpStatusCode? status) =>
+        status is HttpStatusCode.InternalServerError or HttpStatusCode.BadRequest or HttpStatusCode.UnprocessableEntity;
+
+    /// <returns>The outcome of each event.</returns>
+    private async Task<List<Outcome>> PostBatchAsync(List<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken)
     {
-        var body = BodyOf(write);
+        if (events.Count == 0)
+            return [];
+
+        var body = BodyOf(json => events.ForEach(next => EventJson.Write(json, next.Change, next.Key)));
+        var outcome = await PostAsync(events.Count, body, isRetry, canPostAlone: !isRetry, cancellationToken);
+        if (outcome != Outcome.TooLarge)
+            return events.ConvertAll(_ => outcome);
+
+        // After a 413, send each half separately. Many web frameworks accept at most 100 KB by default.
+        var (firstHalf, secondHalf) = (events[..(events.Count / 2)], events[(events.Count / 2)..]);
+        var outcomes = await PostBatchAsync(firstHalf, isRetry, cancellationToken);
+
+        // A key's later event must not pass one that is still to be posted alone.
+        if (outcomes.Contains(Outcome.Unprocessed))
+            outcomes.AddRange(secondHalf.Select(_ => Outcome.Unprocessed));
+        else
+            outcomes.AddRange(await PostBatchAsync(secondHalf, isRetry, cancellationToken));
+        return outcomes;
+    }
+
+    private async Task<Outcome> PostAsync(int count, byte[] body, bool isRetry, bool canPostAlone, CancellationToken cancellationToken)
+    {
         var id = $"msg_{Guid.NewGuid():N}";
         var retries = new RetrySchedule(_clock);
         for (var isFirst = true; await WaitUntilAllowedAsync(cancellationToken); isFirst = false)
@@ -155,8 +206,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             var (error, status) = await TryPostAsync(id, body, cancellationToken);
             if (error is null)
             {
-                _sent.Add(count, _meter.Node);
-                Interlocked.Add(ref _deliveredCount, count);
+                CountDelivered(count);
 
                 // Only a repeated delivery proves a recovery, because a new batch can succeed while the receiver keeps rejecting another.
                 if ((isRetry || !isFirst) && Interlocked.Exchange(ref _failingUntilTicks, 0) != 0)
@@ -166,18 +216,15 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
 
             if (status == HttpStatusCode.RequestEntityTooLarge && count > 1)
                 return Outcome.TooLarge;
-            if (status == HttpStatusCode.Gone)
-            {
-                if (_gone.TrySetResult())
-                    LogGone(_origin);
-                break;
-            }
 
-            Volatile.Write(ref _failingUntilTicks, Math.Max(Now.Ticks, Volatile.Read(ref _pausedUntilTicks)) + FailureLifetime.Ticks);
+            OnFailed(status);
+            if (status == HttpStatusCode.Gone || isRetry)
+                break;
+            if (canPostAlone && MayBeCausedByEvent(status))
+                return Outcome.Unprocessed;
+
             var isRejection =
                 (int?)status is >= 400 and < 500 && status is not (HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests);
-            if (isRetry)
-                break;
             if (retries.Next(isRejection) is not { } backoff)
             {
                 LogDropped(count, _origin, error);
@@ -190,10 +237,38 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             await Task.Delay(RetrySchedule.WithJitter(backoff), _clock, cancellationToken);
         }
 
-        // With isRetry, the batch stands in for events that were dropped earlier, and those have already been counted.
-        if (!isRetry)
-            CountDropped(count);
         return Outcome.Dropped;
+    }
+
+    /// <summary>Makes one attempt, and throws if it fails.</summary>
+    private async Task PostAloneAsync(PresenceEvent change, KeyChange key, CancellationToken cancellationToken)
+    {
+        if (!await WaitUntilAllowedAsync(cancellationToken))
+            throw new HttpRequestException("The receiver has answered 410.");
+
+        // Standard Webhooks requires the same id for each attempt.
+        var (error, status) = await TryPostAsync($"msg_{change.Id}", BodyOf(json => EventJson.Write(json, change, key)), cancellationToken);
+        if (error is not null)
+        {
+            OnFailed(status);
+            throw new HttpRequestException(error);
+        }
+
+        CountDelivered(1);
+    }
+
+    private void CountDelivered(int count)
+    {
+        _sent.Add(count, _meter.Node);
+        Interlocked.Add(ref _deliveredCount, count);
+    }
+
+    private void OnFailed(HttpStatusCode? status)
+    {
+        if (status != HttpStatusCode.Gone)
+            Volatile.Write(ref _failingUntilTicks, Math.Max(Now.Ticks, Volatile.Read(ref _pausedUntilTicks)) + FailureLifetime.Ticks);
+        else if (_gone.TrySetResult())
+            LogGone(_origin);
     }
 
     /// <summary>Waits for as long as the receiver has asked.</summary>
@@ -287,4 +362,10 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
 
     [LoggerMessage(5023, LogLevel.Information, "Webhook delivery to {Url} has recovered.")]
     private partial void LogRecovered(string url);
+
+    private sealed class SingleEventHandler(WebhookSender sender) : IPresenceHandler
+    {
+        public ValueTask HandleAsync(PresenceEvent change, KeyChange key, CancellationToken cancellationToken) =>
+            new(sender.PostAloneAsync(change, key, cancellationToken));
+    }
 }

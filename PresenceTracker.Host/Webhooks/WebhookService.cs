@@ -15,7 +15,7 @@ internal sealed class WebhookService : IHostedLifecycleService, IDisposable
     {
         _tracker = tracker;
         _sender = new WebhookSender(settings.WebhookUrl!, () => settings.WebhookSecrets, tracker.Self.Address, tracker.SystemClock, logger);
-        _reporter = new EventReporter(tracker, "webhooks", _sender, logger);
+        _reporter = new EventReporter(tracker, WebhookSender.Name, _sender, logger);
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => _tracker.DelayReadyAsync(_reporter.StartAsync(), cancellationToken);

@@ -19,6 +19,7 @@ internal sealed class HandlerCalls : IEventReceiver
     private readonly IPresenceHandler _handler;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
+    private readonly HandlerHealth _health;
     private readonly EventAttempts _attempts;
     private readonly CallPace _pace;
     private readonly ReportedPresences _reported = new();
@@ -28,13 +29,17 @@ internal sealed class HandlerCalls : IEventReceiver
     private readonly ConditionalWeakTable<Presence, StrongBox<PresenceEventKind>> _lateStates = [];
 
     public HandlerCalls(IPresenceHandler handler, Tracker tracker, ILogger logger)
+        : this(handler, ScopedHandler.TypeOf(handler).Name, tracker.SystemClock, tracker.HandlerOutages, logger) { }
+
+    public HandlerCalls(IPresenceHandler handler, string name, TimeProvider time, HandlerOutages outages, ILogger logger)
     {
         _handler = handler;
-        _time = tracker.SystemClock;
+        _time = time;
         _logger = logger;
-        Name = ScopedHandler.TypeOf(handler).Name;
+        Name = name;
         _pace = new CallPace(_time);
-        _attempts = new EventAttempts(handler, Name, new HandlerHealth(Name, tracker.HandlerOutages, logger), _time, logger);
+        _health = new HandlerHealth(name, outages, logger);
+        _attempts = new EventAttempts(handler, name, _health, time, logger);
     }
 
     public long DeliveredCount => _attempts.DeliveredCount;
@@ -47,8 +52,18 @@ internal sealed class HandlerCalls : IEventReceiver
     /// <summary>Completes when the calls and retries that are in the background now have ended.</summary>
     public Task BackgroundCalls => Task.WhenAll(_pending.Values.Select(pending => pending.Outcome));
 
+    /// <summary>Whether an event of the same key is in the background, or has ended there and has yet to be offered again.</summary>
+    public bool IsPending(HandlerEvent next) => _pending.ContainsKey(KeyOf(next));
+
+    /// <summary>Notes that the receiver has accepted the event without a call, which shows that it has no outage.</summary>
+    public void OnDelivered(HandlerEvent next) => _health.OnSuccess(_health.BeginCall(), next);
+
     /// <summary>Offers the events of one shard. If none is new or done, pauses briefly, so that the caller can loop.</summary>
-    public async Task<BatchResult> HandleAsync(IReadOnlyList<HandlerEvent> events, CancellationToken cancellationToken)
+    public Task<BatchResult> HandleAsync(IReadOnlyList<HandlerEvent> events, CancellationToken cancellationToken) =>
+        HandleAsync(events, mayPause: true, cancellationToken);
+
+    /// <param name="mayPause">False if the caller has made progress with other events.</param>
+    public async Task<BatchResult> HandleAsync(IReadOnlyList<HandlerEvent> events, bool mayPause, CancellationToken cancellationToken)
     {
         List<int> postponed = [];
         List<int> dropped = [];
@@ -58,7 +73,7 @@ internal sealed class HandlerCalls : IEventReceiver
         {
             var next = events[index];
             var mustWait = waitingKeys.Count > 0 && waitingKeys.Contains(KeyOf(next));
-            var wasPending = _pending.ContainsKey(KeyOf(next));
+            var wasPending = IsPending(next);
             var outcome = mustWait ? EventOutcome.Postponed : await OfferAsync(next, cancellationToken).ConfigureAwait(false);
             if (outcome == EventOutcome.Dropped)
                 dropped.Add(index);
@@ -67,10 +82,10 @@ internal sealed class HandlerCalls : IEventReceiver
 
             postponed.Add(index);
             waitingKeys.Add(KeyOf(next));
-            hasNewKey |= !wasPending && _pending.ContainsKey(KeyOf(next));
+            hasNewKey |= !wasPending && IsPending(next);
         }
 
-        if (events.Count > 0 && postponed.Count == events.Count && !hasNewKey)
+        if (mayPause && events.Count > 0 && postponed.Count == events.Count && !hasNewKey)
             await Task.Delay(PauseIfAllWait, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return new BatchResult(postponed, dropped);
     }

@@ -83,7 +83,7 @@ public sealed class WebhookSenderTests : IDisposable
     {
         using var metrics = new MeterProbe(Node);
         for (var n = 0; n < 100; n++)
-            _receiver.Answers.Enqueue((400, null));
+            _receiver.Answers.Enqueue((403, null));
 
         Assert.False(await AdvanceUntilAsync(SendAsync()));
 
@@ -100,7 +100,7 @@ public sealed class WebhookSenderTests : IDisposable
     {
         _receiver.Answers.Enqueue((status, null));
 
-        Assert.False(await _sender.SendAsync(Batch, isRetry: true, default).InTime());
+        Assert.False(await SendAsync(isRetry: true).InTime());
 
         Assert.Single(_receiver.Requests);
     }
@@ -156,7 +156,7 @@ public sealed class WebhookSenderTests : IDisposable
     {
         using var metrics = new MeterProbe(Node);
         _receiver.Answers.Enqueue((400, null));
-        Assert.False(await _sender.SendAsync(Batch, isRetry: true, default).InTime());
+        Assert.False(await SendAsync(isRetry: true).InTime());
         Assert.Equal(1, metrics.Read("presence.webhooks.failing"));
 
         _clock.Advance(TimeSpan.FromSeconds(30));
@@ -189,14 +189,17 @@ public sealed class WebhookSenderTests : IDisposable
         _log.Dispose();
     }
 
-    private Task<bool> SendAsync()
+    /// <returns>False if the batch was dropped.</returns>
+    private Task<bool> SendAsync(bool isRetry = false)
     {
         // With xUnit's synchronization context, the sender would continue on another thread while the clock advances.
         var context = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(null);
-        var sending = _sender.SendAsync(Batch, isRetry: false, default);
+        var sending = IsDeliveredAsync();
         SynchronizationContext.SetSynchronizationContext(context);
         return sending;
+
+        async Task<bool> IsDeliveredAsync() => await _sender.SendAsync(Batch, isRetry, default) is { Dropped: [], Postponed: [] };
     }
 
     /// <summary>Timers of the fake clock run their continuations on this thread, so time never passes while the sender works.</summary>
