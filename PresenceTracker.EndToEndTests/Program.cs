@@ -2,6 +2,7 @@ using PresenceTracker.EndToEndTests.AkkaNet;
 using PresenceTracker.EndToEndTests.Deployments;
 using PresenceTracker.EndToEndTests.Host;
 using PresenceTracker.EndToEndTests.Load;
+using PresenceTracker.Handlers;
 
 // Tests start this assembly as a program when they need a node or a check in a separate process.
 return args switch
@@ -13,6 +14,7 @@ return args switch
     [AkkaProgram.Name, var options] => await AkkaProgram.RunAsync(JsonSerializer.Deserialize<AkkaProgramOptions>(options)!),
     [BlockingProgram.Name, var link, var hocon] => await BlockingProgram.RunAsync(link, hocon),
     [CachingProgram.Name, var percent, .. var arguments] => await CachingProgram.RunAsync(int.Parse(percent), arguments),
+    [HandlerOutageProgram.Name, var scope] => await HandlerOutageProgram.RunAsync(Enum.Parse<PresenceHandlerScope>(scope)),
     [SharedKeyProgram.Name] => await SharedKeyProgram.RunAsync(),
     [SortCultureProgram.Name] => await SortCultureProgram.RunAsync(),
     _ => 0,

@@ -1,4 +1,5 @@
 using System.Net.WebSockets;
+using PresenceTracker.Handlers;
 
 namespace PresenceTracker.EndToEndTests.Load;
 
@@ -74,6 +75,19 @@ public sealed class SharedHeapTests(ITestOutputHelper output) : WebServerTest
         await AssertServesAsync(sender, new(url, "/burst"));
 
         await Expect.UntilAsync(() => Volatile.Read(ref received) == 1_500, "all messages");
+    }
+
+    [Theory]
+    [InlineData(PresenceHandlerScope.EveryNode)]
+    [InlineData(PresenceHandlerScope.OneNode)]
+    public async Task A_heap_of_192_MB_survives_an_outage_of_a_handler_which_then_gets_the_true_list(PresenceHandlerScope scope)
+    {
+        var assembly = typeof(HandlerOutageProgram).Assembly.Location;
+        string[] command = [$"DOTNET_GCHeapHardLimit={192 << 20:x}", "dotnet", assembly, HandlerOutageProgram.Name, $"{scope}"];
+
+        var printed = await ConsoleProcess.ExecuteAsync(TimeSpan.FromMinutes(3), "env", command);
+
+        output.WriteLine($"[figure] {scope}: {printed.Trim()}");
     }
 
     private static async Task AssertServesAsync(ConsoleProcess program, Uri url)
