@@ -160,7 +160,6 @@ internal sealed class LeaseHandoverSimulation
                 Soon(() => Stop(receiver));
                 break;
             case HandoverKind.ReceiverCrashes:
-                _checker.MayLoseLeasesOf(receiver);
                 Soon(() => Crash(receiver));
                 break;
             case HandoverKind.SilentReceiver:

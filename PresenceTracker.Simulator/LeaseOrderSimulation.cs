@@ -80,7 +80,7 @@ internal sealed class LeaseOrderSimulation
 
             _cluster.Events.After(Seconds(_prng.Between(0, 0.6)), JumpClocks);
             _cluster.Events.After(Seconds(_prng.Between(0, 0.4)), () => Inject(nodes[0], nodes[1]));
-            RunUntil(() => _backends.Count == Leases && _backends.TrueForAll(backend => backend.Pending == 0), "all calls have returned");
+            RunUntil(() => _backends.Count == Leases && HaveCallsReturned(), "all calls have returned");
             if (_fault == OrderFault.Crash)
                 CrashAndContinue(nodes[0]);
             _cluster.Events.Advance(OrderedBackend.ShortDuration + Seconds(8));
@@ -93,15 +93,19 @@ internal sealed class LeaseOrderSimulation
 
     private void CrashAndContinue(SimulatedNode node)
     {
-        // A write that has not left its node is lost with it.
+        // The crash follows the last response before a flush window can end.
         _cluster.Events.Advance(Seconds(1));
+        _backends.ForEach(backend => backend.Continue(count: 1));
+        _cluster.Events.RunUntil(HaveCallsReturned, Seconds(60), () => "the last calls have returned", step: Seconds(0.001));
         node.End("crash");
         foreach (var backend in _backends.Where(_ => _prng.Chance(0.7)))
             _cluster.Events.After(Seconds(_prng.Between(0.0, 10)), () => backend.Continue(count: _prng.Between(1, 3)));
         _cluster.Events.Advance(Seconds(10));
         RunUntil(() => Convergence.UndetectedFailure(_cluster) is null, "the crash is detected");
-        RunUntil(() => _backends.TrueForAll(backend => backend.Pending == 0), "the later calls have returned");
+        RunUntil(HaveCallsReturned, "the later calls have returned");
     }
+
+    private bool HaveCallsReturned() => _backends.TrueForAll(backend => backend.Pending == 0);
 
     private void Start(OrderedBackend backend)
     {

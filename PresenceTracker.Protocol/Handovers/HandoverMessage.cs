@@ -1,9 +1,13 @@
 using PresenceTracker.Protocol.Leases;
+using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Handovers;
 
 /// <summary>A message of a <see cref="LeaseHandover"/>, between a shard of the stopping node and the same shard of a peer.</summary>
-/// <remarks><see cref="PeerCatchUp"/> and <see cref="ReplicationWaits"/> also use an empty offer and its answer.</remarks>
+/// <remarks>
+/// <see cref="PeerCatchUp"/> and <see cref="ReplicationWaits"/> also use an empty offer and its answer, and <see cref="LeaseBackups"/> uses
+/// the request for progress.
+/// </remarks>
 internal closed record HandoverMessage : LeaseMessage
 {
     private HandoverMessage(int shard) => Shard = shard;
@@ -20,9 +24,20 @@ internal closed record HandoverMessage : LeaseMessage
         : HandoverMessage(Replica.Shard);
 
     /// <summary>Asks for the latest version of the replica for which a node has every presence.</summary>
-    public sealed record ProgressRequest(ReplicaId Replica) : HandoverMessage(Replica.Shard);
+    public sealed record ProgressRequest(ReplicaId Replica) : HandoverMessage(Replica.Shard)
+    {
+        /// <summary>Changes of that replica, which the receiver applies before it answers.</summary>
+        public ReplicaChanges? Changes { get; init; }
+    }
 
-    public sealed record Progress(ReplicaId Replica, ulong Context) : HandoverMessage(Replica.Shard);
+    public sealed record Progress(ReplicaId Replica, ulong Context) : HandoverMessage(Replica.Shard)
+    {
+        /// <summary>
+        /// Where the next changes must begin. It is above <see cref="Context"/> midway through a series of messages, and null if the node
+        /// accepts no changes of the replica now.
+        /// </summary>
+        public ulong? Applied { get; init; }
+    }
 }
 
 /// <summary>A lease of a stopping node.</summary>

@@ -40,8 +40,7 @@ internal sealed class LeaseHandover
 
     private bool IsIdle => _offers.IsIdle && _waits.IsEmpty && Postponed.IsEmpty && _writes.IsEmpty;
 
-    public static bool AppliesTo(PresenceId id) =>
-        id.Owner.StartsWith(WriteOperation.LeasePrefix, StringComparison.Ordinal) && id.Topic != ReservedTopics.Bans;
+    public static bool AppliesTo(PresenceId id) => WriteOperation.IsLeaseOwner(id.Owner) && id.Topic != ReservedTopics.Bans;
 
     public bool HasOffered(PresenceId id) => _offers.Find(id) is not null;
 
@@ -118,9 +117,7 @@ internal sealed class LeaseHandover
 
     /// <summary>Makes the end of all presences of an owner include the leases that this shard has handed over.</summary>
     public OwnerCleanup WithOfferedLeases(OwnerCleanup cleanup) =>
-        cleanup.IsLast && cleanup.Notice.Owner.StartsWith(WriteOperation.LeasePrefix, StringComparison.Ordinal)
-            ? cleanup.With(_offers.OfOwner(cleanup.Notice.Owner))
-            : cleanup;
+        cleanup.IsLast && WriteOperation.IsLeaseOwner(cleanup.Notice.Owner) ? cleanup.With(_offers.OfOwner(cleanup.Notice.Owner)) : cleanup;
 
     /// <summary>Does the work that is due. Call it after each batch of the shard.</summary>
     public void Advance(MonotonicTime now, IPartContext context)
@@ -207,16 +204,18 @@ internal sealed class LeaseHandover
 
         ImmutableArray<WriteOperation> operations = [.. Postponed.TakeDue(), .. releases];
         if (!operations.IsEmpty)
-            _writeNow(new ReleaseRequest(_offers, operations), context);
+            _writeNow(new ReleaseRequest(_offers, Postponed, operations), context);
     }
 
     /// <summary>The timer for timeouts and polls. It runs only while there is work.</summary>
     internal sealed class Tick;
 
-    private sealed class ReleaseRequest(LeaseOffers offers, ImmutableArray<WriteOperation> operations) : ShardRequest(operations)
+    private sealed class ReleaseRequest(LeaseOffers offers, PostponedWrites postponed, ImmutableArray<WriteOperation> operations)
+        : ShardRequest(operations)
     {
         public override void Fail(RequestFault fault, IPartContext context)
         {
+            postponed.Restore(Operations.Where(operation => operation is not WriteOperation.Release));
             foreach (var operation in Operations)
                 offers.Add(operation.Id);
         }

@@ -17,6 +17,9 @@ internal sealed class OfferRequest(
         mayBeRejected: true
     )
 {
+    // The stopping node keeps its copies until every peer has these.
+    public override bool IsOwnersCall => false;
+
     public override void Complete(ImmutableArray<WriteResult> results, IPartContext context)
     {
         var (set, now) = (core().Set, context.Now);

@@ -39,6 +39,13 @@ internal sealed class PostponedWrites(LeaseOffers offers)
         return [.. byIsWaiting[false].SelectMany(lease => lease.Value)];
     }
 
+    /// <summary>Takes back due writes that the shard has lost in a crash.</summary>
+    public void Restore(IEnumerable<WriteOperation> writes)
+    {
+        foreach (var ofLease in writes.GroupBy(write => write.Id))
+            _byLease[ofLease.Key] = [.. ofLease, .. _byLease.GetValueOrDefault(ofLease.Key, [])];
+    }
+
     private static bool IsEnd(WriteOperation? operation) =>
         operation is WriteOperation.Untrack or WriteOperation.Expire or WriteOperation.EndLease;
 

@@ -97,6 +97,8 @@ internal sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCou
             context.Tell(Part.Shard0 + message.Shard, new HandoverMessageReceived(from, message));
         else if (message is HandoverMessage.Offer { Leases: [] } question)
             context.Execute(new LeaseEffect.SendMessage(from, PeerCatchUp.EmptyAnswer(question, self, context.Now)));
+        else if (message is HandoverMessage.ProgressRequest(var replica))
+            context.Execute(new LeaseEffect.SendMessage(from, new HandoverMessage.Progress(replica, Context: 0)));
 
         bool IsLeaseOfShard(OfferedLease lease) =>
             LeaseHandover.AppliesTo(lease.Id) && StableHash.ShardOf(lease.Id.Topic, shardCount) == message.Shard;

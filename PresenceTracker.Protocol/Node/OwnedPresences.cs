@@ -84,6 +84,9 @@ internal sealed class OwnedPresences(int shardCount)
         return owned;
     }
 
+    /// <returns>Null if the presence is not stored or has no extra state.</returns>
+    public OwnedPresence? Find(PresenceId id) => Find(FindSlot(KeyOf(id)), (id.Topic, id.Key)) as OwnedPresence;
+
     /// <returns>Null if the presence was not stored or had no extra state.</returns>
     public OwnedPresence? Remove(PresenceId id)
     {

@@ -90,6 +90,8 @@ internal sealed class OwnerCleanup(OwnerGone notice, ImmutableArray<WriteOperati
 
     public bool IsLast => total is not null;
 
+    public override bool IsOwnersCall => true;
+
     public OwnerCleanup With(IEnumerable<PresenceId> more) =>
         new(Notice, [.. Operations.Union(more.Where(id => Notice.AppliesTo(id)).Select(Notice.EndOf))], total);
 

@@ -72,6 +72,13 @@ internal sealed class OwnersPart(int shardCount)
 
     private void Apply(WriteOperation operation, WriteResult result, MonotonicTime now, IPartContext context)
     {
+        // The presence must stay listed until the write is applied, also if the shard restarts meanwhile.
+        if (result.IsPostponed)
+        {
+            _owned.Find(operation.Id)?.IsEnding = false;
+            return;
+        }
+
         switch (operation)
         {
             // Handle a track call even if the presence did not change, because the call may have renewed a lease.

@@ -29,6 +29,7 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
     private List<ShardRequest> _unanswered = [];
     private LeaseHandover? _handover;
     private PeerCatchUp? _catchUp;
+    private LeaseBackups? _backups;
     private object? _currentMessage;
     private bool _isHandling;
 
@@ -76,6 +77,7 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
         _effects.Clear();
         Core = new ReplicationCore(options, identity.BeginEpoch(), published(), Clock, Removals);
         Core.Leases.OutlivesNode = TakesLeasesOver;
+        _backups = new LeaseBackups(Core);
         _handover?.BeginEpoch(Core);
         _catchUp?.BeginEpoch();
         Handle(new ReplicationInput.Started(), context);
@@ -133,12 +135,16 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
                     context
                 );
                 break;
-            case HandoverMessageReceived(var from, HandoverMessage.ProgressRequest(var replica)):
-                HandoverPeers.Send(from, new HandoverMessage.Progress(replica, Core!.Set.CompleteVersionOf(replica)), context);
+            case HandoverMessageReceived(var from, HandoverMessage.ProgressRequest request):
+                ReportProgress(from, request, context);
+                break;
+            case LeaseBackups.Tick:
+                _backups!.Receive(message, context);
                 break;
             case HandoverMessageReceived or RelayedStep or LeaseHandover.Tick or PeerCatchUp.Tick:
                 _handover?.Receive(message, context);
                 _catchUp?.Receive(message, Core!, context);
+                _backups!.Receive(message, context);
                 break;
             case RemovalBatch removals:
                 WriteNow(removals.RequestFor(Core!, Find), context);
@@ -197,6 +203,16 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
         context.Tell(Part.LastSeen, requested.Answer(published().Topics, id => Core!.SilenceOf(id, now)));
     }
 
+    private void ReportProgress(NodeId from, HandoverMessage.ProgressRequest request, IPartContext context)
+    {
+        if (request.Changes is { } changes)
+            Handle(new ReplicationInput.FromGossip(new GossipEffect.DeliverChanges(changes, from, PushNumber: 0)), context);
+
+        var (set, replica) = (Core!.Set, request.Replica);
+        var applied = set.AcceptingReplica(replica)?.Context;
+        HandoverPeers.Send(from, new HandoverMessage.Progress(replica, set.CompleteVersionOf(replica)) { Applied = applied }, context);
+    }
+
     private List<ShardRequest> TakeUnanswered()
     {
         var unanswered = _unanswered;
@@ -206,6 +222,7 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
 
     private void EndEpoch(RequestFault fault, IPartContext context)
     {
+        _backups?.Stop(context);
         _requests.TakePending().ForEach(request => request.Fail(fault, context));
 
         // The core reports only once that it has dropped a node's data, so these pending effects must not be lost. Otherwise gossip would
@@ -283,6 +300,8 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
         var now = context.Now;
         _isHandling = true;
         Core!.Handle(input, now, _effects);
+        if (input is ReplicationInput.FromMembership(var change))
+            _backups!.OnMembershipChanged(change);
         BatchEnding?.Invoke(_effects);
         foreach (var effect in _effects)
         {
@@ -297,6 +316,7 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
 
         _handover?.Advance(now, context);
         _catchUp?.Advance(Core, now, context);
+        _backups!.Advance(now, context);
     }
 
     private void Execute(ReplicationEffect effect, IPartContext context)
@@ -311,6 +331,7 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
                 var request = _requests.Complete(written);
                 if (request is OwnerGone)
                     NotifyOwners(context);
+                request = _backups!.Guard(request, written.HasChangedLease);
                 if (_handover is null)
                     request.Complete(written.Results, context);
                 else

@@ -15,6 +15,9 @@ internal class ShardRequest(ImmutableArray<WriteOperation> operations, bool mayB
 
     public bool MayBeRejected { get; } = mayBeRejected;
 
+    /// <summary>Whether a caller waits who relies on this node alone to keep the change. A removal's record reaches every node.</summary>
+    public virtual bool IsOwnersCall => MayBeRejected;
+
     /// <param name="results">In the order of the operations.</param>
     /// <param name="context">The shard's context.</param>
     public virtual void Complete(ImmutableArray<WriteResult> results, IPartContext context) { }

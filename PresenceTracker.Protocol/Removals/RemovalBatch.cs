@@ -103,7 +103,8 @@ internal sealed class RemovalBatch(List<DueRemoval> removals, Action<ILookup<int
             ]
         );
 
-        bool IsEarlierOrphan(Presence presence, LeaseStamp cutoff) => set.Listing.IsOrphan(presence) && presence.Stamps.Renewal < cutoff;
+        bool IsEarlierOrphan(Presence presence, LeaseStamp cutoff) =>
+            set.Listing.IsOrphan(presence) && presence.Stamps.Adopted.Renewal < cutoff;
     }
 
     /// <summary>Runs in a shard that has not applied the removals. No other node lists the presences of a shard that stays down.</summary>

@@ -150,7 +150,7 @@ internal readonly struct ChangesMerge(ReplicaState replica, Listing listing, Mon
         }
         else if (listing.IsInLeaveGrace(previous))
         {
-            listing.Update(previous, entry);
+            listing.UpdateHidden(previous, entry);
         }
     }
 

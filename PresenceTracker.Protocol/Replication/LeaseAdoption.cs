@@ -13,7 +13,7 @@ internal sealed record Orphan(Presence Copy, MonotonicTime ExpiresAt)
 
 /// <summary>
 /// Decides which survivor adopts a lost node's leases in this shard, and when. Every node keeps these <em>orphans</em> listed until
-/// another copy takes their place. <see cref="ActingNode"/> ranks the survivors. The first adopts at once, and each further one adopts
+/// another copy takes their place. <see cref="ActingNode"/> ranks the survivors. The first adopts soon, and each further one adopts
 /// what is left after a delay, because the others may lack a lease, or be lost too.
 /// </summary>
 /// <remarks>
@@ -28,6 +28,9 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
     private const uint FirstReleaseThatAdopts = 15;
     private const int RankMax = 3;
     private const int BatchMax = 1_000;
+
+    // The calls that were waiting for the holder go on when it is lost. Their takeovers and ends should arrive before the adoption.
+    private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(250);
 
     // Longer than the nodes differ in noticing a loss.
     private static readonly TimeSpan DelayPerRank = TimeSpan.FromSeconds(3);
@@ -73,8 +76,9 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
         if (!presence.Timing.OutlivesNode || !_losses.TryGetValue(ProcessOf(presence.Node), out var loss) || loss.Candidates.Count == 0)
             return null;
 
+        ends.LogEndOf(presence, Now);
         var expiresAt = loss.At + presence.Timing.RemainingAt(loss.Stamp);
-        var hasEnded = expiresAt <= Now || ends.After(presence.Id, presence.Stamps.Renewal, Now) is not null;
+        var hasEnded = expiresAt <= Now || HasEnded(presence);
         var hasSuccessor = set.Listing.WithId(presence.Id).Any(copy => copy.IsNewerThan(presence) && HasAllWrites(copy, presence));
         if (hasEnded || hasSuccessor)
             return null;
@@ -82,6 +86,9 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
         loss.Orphans.Enqueue(new Orphan(presence, expiresAt));
         return MonotonicTime.Min(expiresAt + DelayPerRank, Now + HoldMax);
     }
+
+    /// <summary>Whether a lost node's presence is that of a lease which this node knows to have ended.</summary>
+    public bool HasEnded(Presence presence) => presence.Term > 0 && ends.OfOrphan(presence, Now) is not null;
 
     /// <summary>Another copy takes an orphan's place. If that lacks a write which only this node has received, this node adds it.</summary>
     public void OnReplaced(Presence orphan, Presence successor)
@@ -91,6 +98,9 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
         if (_losses.TryGetValue(ProcessOf(orphan.Node), out var loss))
             loss.ProgressAt = Now;
     }
+
+    /// <summary>Returns the peers in the order in which they would adopt this shard's own leases.</summary>
+    public IEnumerable<NodeId> RankAdoptersOfSelf() => Rank([.. _adopters.Values], SubjectOf(set.Self.Node));
 
     /// <summary>Sets the timer for the next adoptions. Call it after each batch.</summary>
     public void BatchCompleted(List<ReplicationEffect> effects)
@@ -141,8 +151,25 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
 
     private static ulong ProcessOf(NodeId node) => node.Incarnation.ProcessId;
 
+    private static IEnumerable<NodeId> Rank(List<NodeId> remaining, string subject)
+    {
+        while (ActingNode.Choose(remaining, subject) is { } chosen)
+        {
+            yield return chosen;
+            remaining.Remove(chosen);
+        }
+    }
+
+    private string SubjectOf(NodeId holder) => $"{holder.Address}/{set.Self.Shard}";
+
     private void OnLive(NodeRecord record)
     {
+        if (!record.HasWithdrawn && _losses.TryGetValue(ProcessOf(record.Node), out var loss))
+        {
+            loss.HasReturned = true;
+            loss.HasBegun = false;
+        }
+
         if (record is { HandsLeasesOver: true, HasWithdrawn: false, Release: >= FirstReleaseThatAdopts })
             _adopters[ProcessOf(record.Node)] = record.Node;
         else
@@ -159,25 +186,28 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
         if (Adopts)
             candidates.Add(set.Self.Node);
         var orphans = _losses.GetValueOrDefault(ProcessOf(node))?.Orphans ?? [];
-        _losses[ProcessOf(node)] = new Loss($"{node.Address}/{set.Self.Shard}", candidates, orphans, Now, clock.Next());
+        _losses[ProcessOf(node)] = new Loss(SubjectOf(node), candidates, orphans, Now, clock.Next());
     }
 
     // While other nodes are adopting, this one keeps waiting, but not until the orphans leave.
-    private MonotonicTime DueOf(Loss loss) =>
-        loss.HasBegun ? Now : MonotonicTime.Min(loss.ProgressAt + (RankOf(loss) * DelayPerRank), loss.At + (HoldMax / 2));
+    private MonotonicTime DueOf(Loss loss)
+    {
+        if (loss.HasBegun)
+            return Now;
+
+        var latest = loss.At + (HoldMax / 2);
+        if (loss.HasReturned)
+            return latest;
+
+        var rank = RankOf(loss);
+        return rank == 0 ? loss.At + FirstDelay : MonotonicTime.Min(loss.ProgressAt + (rank * DelayPerRank), latest);
+    }
 
     private int RankOf(Loss loss)
     {
         var self = set.Self.Node;
         var remaining = loss.Candidates.FindAll(node => node == self || _adopters.ContainsKey(ProcessOf(node)));
-        for (var rank = 0; rank < RankMax; rank++)
-        {
-            if (ActingNode.Choose(remaining, loss.Subject) is not { } chosen || chosen == self)
-                return rank;
-            remaining.Remove(chosen);
-        }
-
-        return RankMax;
+        return Rank(remaining, loss.Subject).Take(RankMax).TakeWhile(node => node != self).Count();
     }
 
     /// <param name="Subject">Spreads the shards of the lost node over the candidates.</param>
@@ -189,5 +219,8 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
 
         /// <summary>Whether this node's time to adopt has come.</summary>
         public bool HasBegun { get; set; }
+
+        /// <summary>Whether the holder is up again. Its leases stay orphans only until this shard has caught up with it.</summary>
+        public bool HasReturned { get; set; }
     }
 }

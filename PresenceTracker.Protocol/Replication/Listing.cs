@@ -67,6 +67,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
             return;
         }
 
+        // A lease that moves to another node is no user who has reconnected there.
+        isNew &= presence.Term <= 1 || !WithId(presence.Id).Any(presence.HasSameRef);
+
         // A client that replaces its own presence leaves those of the user's other devices alone, which may be reconnecting too.
         if (_attempts.EarlierThan(presence) is { } attempt)
         {
@@ -170,6 +173,24 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         ExchangeListed(previous, presence);
     }
 
+    /// <summary>Like <see cref="Update"/>, for a held presence of a node that is not shown. Nothing of such a node may join.</summary>
+    public void UpdateHidden(Presence previous, Presence presence)
+    {
+        // Another copy of a moving lease keeps the previous ref listed, so readers would see the new one join.
+        var hasTwin = previous.Term > 0 && WithId(previous.Id).Any(copy => copy != previous && copy.HasSameRef(previous));
+        if (hasTwin && !presence.HasSameRef(previous))
+            Leave(previous, LeaveReason.Replaced);
+        else
+            Update(previous, presence);
+    }
+
+    /// <summary>Unlists the orphans of a local lease that has got a higher term.</summary>
+    public void ReplaceOrphans(Presence own)
+    {
+        if (OrphanOf(own.Id) is not null)
+            ResolveLeaseConflict(own);
+    }
+
     /// <summary>Replaces a presence with its new version, without a leave. This ends a hold, but a suppressed presence stays so.</summary>
     public void Exchange(Presence previous, Presence presence)
     {
@@ -203,7 +224,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         {
             _holds.Add(presence, deadline, hidden.Reason, hidden);
         }
-        else if (presence.LeaveGrace > TimeSpan.Zero && !_superseded.Contains(presence))
+        else if (presence.LeaveGrace > TimeSpan.Zero && !_superseded.Contains(presence) && Adoption?.HasEnded(presence) != true)
         {
             _holds.Add(presence, now + presence.LeaveGrace, hidden.Reason, hidden);
             if (presence.Term == 0)

@@ -196,7 +196,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         if (!isNeeded || Handover is not null)
             return NotTracked;
 
-        if (ends.After(id, copy.Stamps.Renewal, Now) is { } end)
+        if (ends.OfOrphan(copy, Now) is { } end)
         {
             UnlistOrphans(end, text: null);
             return NotTracked;
@@ -359,7 +359,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
 
     private void UnlistOrphans(LeaseEnd end, string? text)
     {
-        while (set.Listing.OrphanOf(end.Id) is { } orphan && orphan.Stamps.Renewal < end.At)
+        while (set.Listing.OrphanOf(end.Id) is { } orphan && orphan.Stamps.Adopted.Renewal < end.At)
             set.Listing.Leave(orphan, text is null ? LeaveReason.Untracked : LeaveReason.Removed, text);
     }
 

@@ -45,6 +45,9 @@ internal sealed class PresenceSet
 
     internal IEnumerable<PresenceId> LocalLeases => Local.Where(presence => presence.Term > 0).Select(presence => presence.Id);
 
+    /// <summary>The lowest context from which the log can still supply deltas of the local replica.</summary>
+    internal ulong OwnLogStart => _self.Log.Start;
+
     internal long LogBytes => _budget.Bytes;
 
     private ulong UnflushedOperations => Context - (FlushedTo ?? Context);
@@ -173,10 +176,15 @@ internal sealed class PresenceSet
     internal void Republish(Presence own) => Replace(own, own.Ref, own.Meta, own.LeaveGrace);
 
     /// <summary>Gives a lease of this node a higher term and this content.</summary>
-    internal TrackResult Rewrite(Presence own, string @ref, LeaseRegisters content, int term) =>
-        content.IsInvisible == own.IsInvisible
-            ? Replace(own, @ref, content.Meta, own.LeaveGrace, term: term)
-            : ToggleVisibility(own, @ref, content.Meta, own.LeaveGrace, content.Since, term);
+    internal TrackResult Rewrite(Presence own, string @ref, LeaseRegisters content, int term)
+    {
+        var result =
+            content.IsInvisible == own.IsInvisible
+                ? Replace(own, @ref, content.Meta, own.LeaveGrace, term: term)
+                : ToggleVisibility(own, @ref, content.Meta, own.LeaveGrace, content.Since, term);
+        Listing.ReplaceOrphans(_self.Get(own.Id)!);
+        return result;
+    }
 
     /// <summary>Ends a presence of this node. A moderator's removal also unlists another node's presence if that is held.</summary>
     /// <param name="text">The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</param>
@@ -225,6 +233,14 @@ internal sealed class PresenceSet
             EndAutomatically(held.Id, RemovalCause.ConnectionLost);
     }
 
+    /// <summary>Returns the replica if changes can be applied to it now.</summary>
+    /// <remarks>
+    /// A replica is unknown until membership announces it. It counts as unknown too while it is hiding: a lost node's entries are being
+    /// unlisted in batches, from the highest dot down, so a new entry with a low dot would be listed and then unlisted again.
+    /// </remarks>
+    internal ReplicaState? AcceptingReplica(ReplicaId id) =>
+        Replicas.Get(id) is { Visibility.Direction: not VisibilityDirection.Hiding } replica ? replica : null;
+
     /// <summary>Applies a message with another node's changes.</summary>
     /// <param name="now">
     /// The current time. A replaced presence stays listed briefly from then on, until its successor arrives or
@@ -237,15 +253,7 @@ internal sealed class PresenceSet
             return changes.AsOf > _self.Context ? ApplyVerdict.OwnReplica : ApplyVerdict.Stale;
         }
 
-        // A replica is unknown until membership announces it.
-        if (Replicas.Get(changes.Replica) is not { } replica)
-        {
-            return ApplyVerdict.UnknownReplica;
-        }
-
-        // A lost node's entries are unlisted in batches, from the highest dot down. A new entry with a low dot would be listed, and then
-        // unlisted again.
-        if (replica.Visibility.Direction == VisibilityDirection.Hiding)
+        if (AcceptingReplica(changes.Replica) is not { } replica)
         {
             return ApplyVerdict.UnknownReplica;
         }

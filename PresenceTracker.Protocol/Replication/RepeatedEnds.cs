@@ -71,6 +71,16 @@ internal sealed class RepeatedEnds(PresenceSet set, ReplicationOptions options, 
             ? EndAfter(id, removed, now) ?? new LeaseEnd(id, removed)
             : EndAfter(id, renewal, now);
 
+    /// <summary>Returns the end that a lost node's copy has missed. The expiry of another copy with the same renewal counts.</summary>
+    public LeaseEnd? OfOrphan(Presence copy, MonotonicTime now) => After(copy.Id, copy.Stamps.Adopted.Renewal, now);
+
+    /// <summary>Logs an end that a lost node's copy has missed, because its adopter may not know it.</summary>
+    public void LogEndOf(Presence copy, MonotonicTime now)
+    {
+        if (EndAfter(copy.Id, copy.Stamps.Adopted.Renewal, now) is { } end)
+            Log(end);
+    }
+
     // A removal is not repeated from here. Its record reaches every node.
     private LeaseEnd? EndAfter(PresenceId id, LeaseStamp renewal, MonotonicTime now) =>
         _ended.EndOf(id, now) is { } at && at > renewal ? new LeaseEnd(id, at) : null;

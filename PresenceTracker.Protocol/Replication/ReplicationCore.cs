@@ -80,6 +80,8 @@ internal sealed class ReplicationCore
     /// <summary>The local presences that expire unless they are renewed.</summary>
     internal OwnLeases Leases { get; }
 
+    internal LeaseAdoption Adoption => _adoption;
+
     /// <summary>Whether the set may lack presences or writes, because the shard has just restarted.</summary>
     internal bool IsRebuilding => _rebuild.MustWait;
 
@@ -196,7 +198,10 @@ internal sealed class ReplicationCore
         for (var i = 0; i < answers.Length; i++)
         {
             CurrentWrite = writes[i].Token;
-            answers[i] = new ReplicationEffect.Written(writes[i].Token, Write(writes[i], now));
+            var before = Set.Context;
+            var results = Write(writes[i], now);
+            var hasChangedLease = Set.Context > before && writes[i].Operations.Any(one => WriteOperation.IsLeaseOwner(one.Id.Owner));
+            answers[i] = new ReplicationEffect.Written(writes[i].Token, results) { HasChangedLease = hasChangedLease };
         }
 
         CurrentWrite = null;
@@ -212,7 +217,7 @@ internal sealed class ReplicationCore
             // Each result captures the presence now, because a later operation of the same batch may change or end it.
             var operation = write.Operations[i];
             results[i] = Leases.TryPostpone(operation, now) is { } expected
-                ? new WriteResult(expected, null)
+                ? new WriteResult(expected, null) { IsPostponed = true }
                 : ResultOf(operation, Write(operation, now), now);
         }
 

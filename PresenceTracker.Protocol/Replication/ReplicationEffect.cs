@@ -27,7 +27,11 @@ internal closed record ReplicationEffect : IPartMessage
 
     /// <summary>Answers the write with this token: it is done and published.</summary>
     /// <param name="Results">In the order of its operations.</param>
-    public sealed record Written(ulong Token, ImmutableArray<WriteResult> Results) : ReplicationEffect;
+    public sealed record Written(ulong Token, ImmutableArray<WriteResult> Results) : ReplicationEffect
+    {
+        /// <summary>Whether it has changed what the peers know about a lease. A plain renewal does not.</summary>
+        internal bool HasChangedLease { get; init; }
+    }
 
     /// <summary>A write was rejected, because too many operations already wait for the shard to recover. Nothing changed.</summary>
     public sealed record WriteRejected(ulong Token) : ReplicationEffect;

@@ -20,10 +20,12 @@ internal closed record WriteOperation(PresenceId Id)
     /// </summary>
     internal LeaseStamp? NotAfter { get; init; }
 
+    public static bool IsLeaseOwner(string owner) => owner.StartsWith(LeasePrefix, StringComparison.Ordinal);
+
     /// <summary>Returns the operation that ends a presence of any owner. A lease must also end on other, even unreachable, nodes.</summary>
     /// <param name="text">The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</param>
     public static WriteOperation EndOf(PresenceId id, RemovalCause cause = RemovalCause.Untracked, string? text = null) =>
-        id.Owner.StartsWith(LeasePrefix, StringComparison.Ordinal) ? new EndLease(id, text) : new Untrack(id, cause, text);
+        IsLeaseOwner(id.Owner) ? new EndLease(id, text) : new Untrack(id, cause, text);
 
     /// <summary>Adds a presence.</summary>
     /// <param name="OrUpdate">Whether to update the meta (metadata) if the presence already exists.</param>
@@ -161,4 +163,7 @@ internal readonly record struct WriteResult(TrackResult Result, Presence? Presen
 {
     /// <summary>Null unless that presence is a lease.</summary>
     internal HeldLease? Lease { get; init; }
+
+    /// <summary>Whether a handover applies the write later. The result is then the expected one, and nothing has changed yet.</summary>
+    internal bool IsPostponed { get; init; }
 }

@@ -108,6 +108,9 @@ internal abstract class Checker
     /// <summary>A shard sends an input to its node's gossip part.</summary>
     public virtual void ShardReported(SimulatedNode node, int shard, GossipInput input) { }
 
+    /// <summary>A shard sends its own changes to a backup, possibly before it has flushed them.</summary>
+    public virtual void BackupSending(ReplicaChanges changes) { }
+
     /// <summary>A shard is about to end one of its own presences without a caller's request, for example after a lease takeover.</summary>
     public virtual void Yielded(SimulatedNode node, PresenceId id) { }
 

@@ -48,6 +48,8 @@ internal sealed class ContextChecker : Checker
         }
     }
 
+    public override void BackupSending(ReplicaChanges changes) => RecordVersion(changes.Replica, changes.AsOf);
+
     private void RecordVersion(SimulatedNode node, IEnumerable<ReplicaChanges> written)
     {
         foreach (var changes in written.Where(changes => changes.Replica.Node.Incarnation.ProcessId == node.ProcessId))

@@ -24,6 +24,12 @@ internal sealed class HoldChecker : Checker
 
     public override string Rule => "users are held once, and only while they arrive";
 
+    /// <summary>How long a lost node's presence stays without arrivals. An orphan waits hardly longer than it could have lasted.</summary>
+    public static TimeSpan HoldOfLost(Presence presence) =>
+        presence.Timing is { OutlivesNode: true, Duration: var duration }
+            ? new[] { presence.LeaveGrace, duration < HoldMax ? duration + Tolerance : HoldMax }.Max()
+            : presence.LeaveGrace;
+
     public override void EpochBegan(SimulatedNode node, ReplicaId replica)
     {
         _shards[(node.ProcessId, replica.Shard)] = new ShardState();
@@ -140,11 +146,7 @@ internal sealed class HoldChecker : Checker
             var hiddenAt = state.HiddenAt[ProcessOf(presence)];
             var hasArrivals = _restarted.Contains(node.ProcessId) || _hasArrivals.Contains((node.ProcessId, ProcessOf(presence)));
             var mayBeHeld = hasArrivals && presence is { Term: 0, LeaveGrace.Ticks: > 0 };
-            var bound = mayBeHeld && presence.LeaveGrace < HoldMax ? HoldMax : presence.LeaveGrace;
-
-            // An orphan waits for its adopter, but hardly longer than it could have lasted.
-            if (presence.Timing is { OutlivesNode: true, Duration: var duration })
-                bound = new[] { presence.LeaveGrace, duration < HoldMax ? duration + Tolerance : HoldMax }.Max();
+            var bound = mayBeHeld && presence.LeaveGrace < HoldMax ? HoldMax : HoldOfLost(presence);
             if (
                 now - hiddenAt > bound + Tolerance
                 && now - state.DisturbedAt > (presence.Term > 0 ? bound : presence.LeaveGrace) + Tolerance

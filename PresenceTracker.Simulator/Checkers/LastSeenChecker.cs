@@ -38,7 +38,9 @@ internal sealed class LastSeenChecker(RecoveryDeadline deadline) : Checker
 
     public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
     {
-        foreach (var (presence, reason) in batch.Diffs.SelectMany(diff => diff.Leaves))
+        // A holder also reports the end of a lease whose older copy its readers still see.
+        var leaves = batch.Diffs.SelectMany(diff => diff.Events).Where(change => change.Kind == PresenceEventKind.Left);
+        foreach (var (_, presence, _, reason) in batch.UnseenLeaves.Concat(leaves))
         {
             _leftAt[presence.Key] = node.Cluster.Events.Now;
             if (presence.Node.Incarnation.ProcessId == node.ProcessId)

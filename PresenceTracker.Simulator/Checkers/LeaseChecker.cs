@@ -35,6 +35,11 @@ internal sealed class LeaseChecker : Checker
     private void RequireNewest(SimulatedNode node, Presence own, KeyPresences present)
     {
         var (set, leases) = (node.ShardOf(own.Topic).Core.Set, node.ShardOf(own.Topic).Core.Leases);
+
+        // After a restart, the writes that have waited run in the same step, and may have ended the lease.
+        if (leases.Find(own.Id) is null)
+            return;
+
         foreach (var other in present.Where(other => other.Node != own.Node && other.HasSameId(own) && other.IsNewerThan(own)))
         {
             // Otherwise the node is about to reclaim the lease.

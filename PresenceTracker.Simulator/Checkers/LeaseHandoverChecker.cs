@@ -16,21 +16,24 @@ internal sealed class LeaseHandoverChecker : Checker
 
     private readonly LookupTable<(ulong Process, string Key), bool> _everHeld = new();
     private readonly List<ulong> _losing = [];
+    private readonly List<ulong> _crashed = [];
     private SimulatedNode? _ignored;
 
     public override string Rule => "a move changes nothing about a lease";
 
     public SortedDictionary<string, ExpectedLease> Leases { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The node will crash or find no receiver, so the leases that it has held may end early.</summary>
+    /// <summary>The node will find no receiver, so the leases that it has held may end early.</summary>
     public void MayLoseLeasesOf(SimulatedNode node) => _losing.Add(node.ProcessId);
 
     /// <summary>Until all nodes have noticed the crash, an adopter can still give the node's leases their whole duration.</summary>
     public void AllowForAdoption(SimulatedNode crashed)
     {
         var cluster = crashed.Cluster;
+        if (!_crashed.Contains(crashed.ProcessId))
+            _crashed.Add(crashed.ProcessId);
         foreach (var lease in Leases.Values.Where(lease => _everHeld.Contains((crashed.ProcessId, lease.Id.Key))))
-            lease.AdoptedUntil = cluster.Events.Now + DetectionPoll + lease.DurationMax;
+            lease.AdoptedUntil = cluster.Events.Now + DetectionPoll + lease.Duration;
         if (Convergence.UndetectedFailure(cluster) is not null)
             cluster.Events.After(DetectionPoll, () => AllowForAdoption(crashed));
     }
@@ -79,19 +82,21 @@ internal sealed class LeaseHandoverChecker : Checker
     public override void TimePassed(SimulatedCluster cluster)
     {
         var now = cluster.Events.Now;
-        if (Leases.Values.FirstOrDefault(lease => lease.WasMissedByEnd && !MayBeLost(lease)) is { } missed)
+
+        // A removal does not count what a silent holder has yet to end.
+        if (Leases.Values.FirstOrDefault(lease => lease.WasMissedByEnd && !MayBeLost(lease) && !WasHeldBy(_crashed, lease)) is { } missed)
             throw Violation($"an end of {missed.Id} found nothing, although its track had returned");
 
         foreach (var node in cluster.Running.Where(node => node.IsReady && node != _ignored))
         {
             foreach (var lease in Leases.Values.Where(lease => now - lease.WrittenAt > ReplicatedWithin))
             {
-                // A crashed node's presences stay until its failure is detected.
                 var listed = node.ShardOf(lease.Id.Topic).View.GetAllById(lease.Id);
                 var newest = listed.Where(presence => !_losing.Contains(presence.Node.Incarnation.ProcessId)).MaxBy(one => one.Term);
-                if (newest is not null && (lease.HasEnded || now - lease.ExpiresAt > ReplicatedWithin + lease.Lateness))
+                var isOver = lease.HasEnded || now - lease.ExpiresAt > ReplicatedWithin + lease.Lateness;
+                if (newest is not null && isOver && !IsOfUndetectedCrash(newest, node))
                     throw Violation($"{node} lists {newest}, which has {(lease.HasEnded ? "ended" : "expired")}");
-                if (lease.WasHidden && newest is { IsInvisible: false })
+                if (lease.WasHidden && newest is { IsInvisible: false } && !IsOfUndetectedCrash(newest, node))
                     throw Violation($"{node} shows {newest}, which was hidden");
                 if (MustBeListed(lease, node) && (newest?.LeaveGrace != lease.LeaveGrace || !newest.Meta.StructurallyEquals(lease.Meta)))
                     throw Violation($"{node} does not list the last write of {lease.Id}, but {newest?.ToString() ?? "nothing"}");
@@ -119,7 +124,13 @@ internal sealed class LeaseHandoverChecker : Checker
         }
     }
 
-    private bool MayBeLost(ExpectedLease lease) => _losing.Exists(process => _everHeld.Contains((process, lease.Id.Key)));
+    private bool IsOfUndetectedCrash(Presence presence, SimulatedNode reader) =>
+        _crashed.Contains(presence.Node.Incarnation.ProcessId) && reader.Directory.IsLive(presence.Node);
+
+    private bool MayBeLost(ExpectedLease lease) => WasHeldBy(_losing, lease);
+
+    private bool WasHeldBy(List<ulong> processes, ExpectedLease lease) =>
+        processes.Exists(process => _everHeld.Contains((process, lease.Id.Key)));
 
     private bool MustBeListed(ExpectedLease lease, SimulatedNode node) =>
         !lease.HasEnded && node.Cluster.Events.Now < lease.ExpiresAt && !MayBeLost(lease);

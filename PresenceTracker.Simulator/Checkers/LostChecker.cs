@@ -98,7 +98,7 @@ internal sealed class LostChecker : Checker
 
         var isSlow = node.Options.Faults.Contains(FaultKind.SlowNode) || node.Options.Faults.Contains(FaultKind.Pause);
         var within = isSlow ? ShowSlowlyWithin : ShowWithin;
-        if (entry.Node == node || !_visibility.WasHiddenWithin(node, shard, presence.Node, within + presence.LeaveGrace))
+        if (entry.Node == node || !_visibility.WasHiddenWithin(node, shard, presence.Node, within + HoldChecker.HoldOfLost(presence)))
         {
             throw Violation($"{presence} {what}, but its owner has not ended it, and its node was not reported as down");
         }

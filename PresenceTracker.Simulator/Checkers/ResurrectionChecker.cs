@@ -82,7 +82,7 @@ internal sealed class ResurrectionChecker : Checker
         {
             if (
                 change.Kind != PresenceEventKind.Left
-                && (endedRefs.Contains(NameOf(change.Presence)) || HasFirstHolderEnded(change.Presence))
+                && (endedRefs.Contains(NameOf(change.Presence, node)) || HasFirstHolderEnded(change.Presence))
             )
             {
                 throw Violation($"{change.Presence} is shown again on {node}, which has already reported its leave");
@@ -91,7 +91,7 @@ internal sealed class ResurrectionChecker : Checker
             if (!isRelease && EndedBy(change, node, shard) is { } gone)
             {
                 endedRefs.Add(gone.Ref);
-                endedRefs.Add(NameOf(gone));
+                endedRefs.Add(NameOf(gone, node));
             }
         }
 
@@ -99,7 +99,9 @@ internal sealed class ResurrectionChecker : Checker
         bool HasFirstHolderEnded(Presence presence) => endedRefs.Contains(presence.Ref) && !node.Cluster.Truth.WasAdopted(presence.Ref);
     }
 
-    private static string NameOf(Presence presence) => $"{presence.Ref} {presence.Term} {presence.Node.Incarnation.ProcessId}";
+    // A node that loses the same holder twice can adopt its lease twice, with the same term.
+    private static string NameOf(Presence presence, SimulatedNode node) =>
+        $"{presence.Ref} {presence.Term} {presence.Node.Incarnation.ProcessId} {node.Cluster.Truth.Find(presence)?.Presence.Dot}";
 
     // A node keeps a limited number of removal records. Drop those that it has evicted.
     private void ForgetOldest(SimulatedNode node)

@@ -3,7 +3,7 @@ namespace PresenceTracker.Simulator.Histories;
 /// <summary>
 /// Checks that no presence is lost. After an acknowledged track or renewal, every node lists the key until a request ends it. Faults of the
 /// listing node, the holder or their link are exempt. A stop or a crash of the holder loses nothing, unless another fault
-/// hinders the move of its leases, or the write has had no time to reach another node.
+/// hinders the move of its leases.
 /// </summary>
 internal static class LostRule
 {
@@ -84,7 +84,7 @@ internal static class LostRule
         if (stop.DetectionDeadline is null || history.DisturbancesDuring(stop).Any())
             return false;
 
-        return stop.IsGracefulStop || write.Ended + Propagation <= stop.Span.From;
+        return stop.IsGracefulStop || write.Ended <= stop.Span.From;
     }
 
     private static Span ExemptionOf(Disturbance disturbance, LeaseWrite write, SortedSet<int> holders) =>

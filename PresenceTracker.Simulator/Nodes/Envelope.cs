@@ -1,3 +1,5 @@
+using PresenceTracker.Protocol.Handovers;
+
 namespace PresenceTracker.Simulator.Nodes;
 
 /// <summary>A message in flight from a component of one node, such as its gossip, to the same component of another.</summary>
@@ -12,7 +14,16 @@ internal sealed record MembershipEnvelope(SimulatedNode From, MembershipMessage 
 /// <param name="Sender">
 /// The sender's identity when it sent the message; it may have raised its counter since. The same holds for the envelopes below.
 /// </param>
-internal sealed record LeaseEnvelope(SimulatedNode From, NodeId Sender, LeaseMessage Message) : Envelope(From, Part.Leases);
+internal sealed record LeaseEnvelope(SimulatedNode From, NodeId Sender, LeaseMessage Message) : Envelope(From, Part.Leases)
+{
+    public override Envelope Copy() =>
+        Message is HandoverMessage.ProgressRequest { Changes: { } changes } request
+            ? this with
+            {
+                Message = request with { Changes = GossipEnvelope.Copy(changes) },
+            }
+            : this;
+}
 
 internal sealed record DeliveryEnvelope(SimulatedNode From, NodeId Sender, DeliveryMessage Message) : Envelope(From, Part.Delivery);
 
@@ -31,9 +42,9 @@ internal sealed record GossipEnvelope(SimulatedNode From, NodeId Sender, GossipM
             _ => this,
         };
 
-    private static GossipMessage.Push Copy(GossipMessage.Push push) => push with { Changes = Copy(push.Changes) };
+    public static ReplicaChanges Copy(ReplicaChanges changes) => changes with { Entries = [.. changes.Entries.Select(Copy)] };
 
-    private static ReplicaChanges Copy(ReplicaChanges changes) => changes with { Entries = [.. changes.Entries.Select(Copy)] };
+    private static GossipMessage.Push Copy(GossipMessage.Push push) => push with { Changes = Copy(push.Changes) };
 
     private static Presence Copy(Presence entry) =>
         new(entry.Replica, entry.Dot, entry.Id, entry.Ref, entry.Meta, entry.LeaveGrace, entry.Term)

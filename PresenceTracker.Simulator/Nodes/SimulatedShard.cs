@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using PresenceTracker.Protocol.Handovers;
 
 namespace PresenceTracker.Simulator.Nodes;
 
@@ -72,6 +73,8 @@ internal sealed class SimulatedShard : SimulatedPart
     {
         if (message is GossipInput input)
             Node.Cluster.Check(checker => checker.ShardReported(Node, _shard, input));
+        if (message is SendHandoverMessage(_, HandoverMessage.ProgressRequest { Changes: { } changes }))
+            Node.Cluster.Check(checker => checker.BackupSending(changes));
         if (message is RemovalInput.EndsMissed)
             Node.Cluster.Coverage.Add("ends of leases repeated");
         base.Tell(part, message);

@@ -80,7 +80,7 @@ internal sealed class LeaseBackends(SimulatedCluster cluster, SortedDictionary<s
     private WriteOperation.Track Renewal(ExpectedLease lease, SimulatedNode node, TimeSpan duration)
     {
         (lease.Meta, lease.ExpiresAt, lease.RenewalBeganAt) = (NextMeta(), cluster.Events.Now + duration, SimulatedTable.UtcNowOf(node));
-        lease.DurationMax = duration > lease.DurationMax ? duration : lease.DurationMax;
+        lease.Duration = duration;
         return new(lease.Id, node.NextRef(), lease.Meta, lease.LeaveGrace, OrUpdate: true, duration, lease.Since)
         {
             IsInvisible = lease.WasHidden ? true : null,
@@ -189,7 +189,7 @@ internal sealed record ExpectedLease(PresenceId Id, bool IsInvisible, long Since
 
     public MonotonicTime ExpiresAt { get; set; }
 
-    public TimeSpan DurationMax { get; set; }
+    public TimeSpan Duration { get; set; }
 
     /// <summary>Until when an adopter may list it; null unless a holder has crashed.</summary>
     public MonotonicTime? AdoptedUntil { get; set; }

@@ -6,7 +6,9 @@ namespace PresenceTracker.Tests.Leases;
 public sealed class AcknowledgedTrackTests : VirtualNodesTest
 {
     // The second of two writes waits this long for its push. A silent node is not suspected during a test.
-    private const string SlowPushes = "\npresence.flush-window = 1s\npresence.membership.protocol-period = 60s\n";
+    // The nodes have opted out, so that none is a backup. In a larger cluster, most nodes are not.
+    private const string SlowPushes =
+        "\npresence.flush-window = 1s\npresence.membership.protocol-period = 60s\npresence.lease-handover = off\n";
 
     public static TheoryData<string> Ends { get; } = ["path", "bulk", "key", "everywhere", "owner", "kick"];
 

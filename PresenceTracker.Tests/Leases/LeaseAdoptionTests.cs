@@ -73,6 +73,85 @@ public sealed class LeaseAdoptionTests : LeaseClusterTest
     }
 
     [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task Acknowledged_writes_outlive_a_crash_before_their_push(bool isForwarded, bool isPeerPaused)
+    {
+        var (a, b, holder) = await StartAsync(SlowPushes);
+        var (called, ofOwner, shortLease) = (isForwarded ? a : holder, Owner.Lease(Seconds(600), "other"), Owner.Lease(Seconds(10)));
+        foreach (var key in (string[])["ended", "hidden", "updated"])
+            await Time.RunAsync(holder.TrackAsync(Room, key, LongLease));
+        await Time.RunAsync(holder.TrackAsync(Room, "extended", shortLease));
+        await Time.RunAsync(holder.TrackAsync(Room, "ended with its owner", ofOwner));
+        await Time.AdvanceAsync(Seconds(3));
+        await Time.RunAsync(holder.TrackAsync(Room, "opens-the-window", Owner.Connection("c0")));
+
+        using (isPeerPaused ? Pause(b) : null)
+        {
+            await WithinAsync(AtOnce, called.UntrackAsync(Room, "ended", LongLease));
+            await WithinAsync(AtOnce, called.SetInvisibleAsync(Room, "hidden", LongLease, isInvisible: true));
+            await WithinAsync(AtOnce, called.UpdateAsync(Room, "updated", LongLease, new { n = 1 }));
+            await WithinAsync(AtOnce, called.TrackAsync(Room, "extended", LongLease));
+            await WithinAsync(AtOnce, holder.TrackAsync(Room, "new", LongLease));
+            Assert.Equal(1, await WithinAsync(AtOnce, holder.UntrackAsync(ofOwner)));
+            InMemoryTransport.Of(holder).LosesFrames = true;
+        }
+
+        await KillAsync(holder);
+        await Time.AdvanceAsync(Seconds(40));
+
+        string[] expected = ["extended {}", "new {}", """updated {"n":1}"""];
+        Assert.All(Nodes, node => Assert.Equal(expected, node.List(Room).Select(one => $"{one.Key} {one.Meta}").Order()));
+        Assert.All(Nodes, node => Assert.Equal("hidden", Assert.Single(node.ListInvisible(Room)).Key));
+    }
+
+    [Fact]
+    public async Task Silent_peers_delay_one_change_by_half_a_second_and_no_renewal()
+    {
+        var (a, b, holder) = await StartAsync($"{SlowPushes}presence.membership.protocol-period = 60s\n");
+        await Time.RunAsync(holder.TrackAsync(Room, "ann", LongLease));
+        var isolated = InMemoryTransport.Of(holder);
+        InMemoryTransport[] others = [InMemoryTransport.Of(a), InMemoryTransport.Of(b)];
+        Array.ForEach(others, isolated.Partition);
+
+        await WithinAsync(TimeSpan.Zero, holder.TrackAsync(Room, "ann", LongLease));
+        await WithinAsync(Seconds(0.51), holder.UpdateAsync(Room, "ann", LongLease, new { n = 1 }));
+        await WithinAsync(TimeSpan.Zero, holder.UpdateAsync(Room, "ann", LongLease, new { n = 2 }));
+
+        Array.ForEach(others, isolated.Heal);
+        await Time.AdvanceAsync(Seconds(3));
+        await Time.RunAsync(holder.TrackAsync(Room, "opens-the-window", Owner.Connection("c0")));
+        await WithinAsync(AtOnce, holder.UntrackAsync(Room, "ann", LongLease));
+        Assert.False(a.IsOnline("ann") && b.IsOnline("ann"));
+    }
+
+    // A starved reader gets the stopping node's removal, and only later the receiver's copy.
+    [Fact]
+    public async Task A_reader_that_receives_a_moved_lease_late_sees_no_leave()
+    {
+        var (stopping, reader, receiver) = await StartAsync("\npresence.membership.protocol-period = 60s\n");
+        await Time.RunAsync(stopping.TrackAsync(Room, "ann", LongLease));
+        await Time.AdvanceAsync(Seconds(2));
+        var events = await RecordAsync(reader);
+        var (starved, early, late) = (InMemoryTransport.Of(reader), InMemoryTransport.Of(stopping), InMemoryTransport.Of(receiver));
+        starved.Partition(early);
+        starved.Partition(late);
+
+        var left = stopping.LeaveAsync();
+        await Time.UntilAsync(() => stopping.List(Room).Single().Node == receiver.Self);
+        early.LosesFrames = true;
+        starved.Heal(early);
+        await Time.AdvanceAsync(Seconds(1.5));
+        starved.Heal(late);
+        await Time.AdvanceAsync(Seconds(5));
+
+        Assert.Equal(receiver.Self, Assert.Single(reader.List(Room)).Node);
+        Assert.DoesNotContain(events, change => change.Kind == PresenceEventKind.Left);
+        await Time.RunAsync(left);
+    }
+
+    [Theory]
     [InlineData(30, 25)]
     [InlineData(360, 330)]
     public async Task A_lease_counts_from_its_last_renewal_at_the_crashed_holder(int duration, int renewedAfter)

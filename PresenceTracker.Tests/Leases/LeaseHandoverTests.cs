@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Tests.Library.Actors;
 using PresenceTracker.Tests.Timeouts;
+using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Leases;
 
@@ -93,6 +95,30 @@ public sealed class LeaseHandoverTests : VirtualHostsTest
         await Time.AdvanceAsync(Seconds(5));
 
         Assert.All([receiver, third], node => Assert.Equal($"{Away}", $"{Assert.Single(node.GetByKey(Room, "bot")).Meta}"));
+    }
+
+    // A reader that saw the end before the receiver's copy would show the key go, come back and go again.
+    [Fact]
+    public async Task A_postponed_end_stays_postponed_when_its_shard_crashes()
+    {
+        var nodes = await StartClusterAsync($"{RareProbes}presence.shards = 1\n");
+        var (stopping, reader, receiver) = (nodes[0].Tracker, nodes[1].Tracker, nodes[2].Tracker);
+        await Time.RunAsync(stopping.TrackAsync(Room, "bot", LongLease));
+        await Time.AdvanceAsync(Seconds(1));
+
+        // The reader does not confirm that it has the receiver's copy. If it is asked to take the lease, that takes another second.
+        InMemoryTransport.Of(reader).LosesFrames = true;
+        var left = stopping.LeaveAsync();
+        await Time.AdvanceAsync(Seconds(1.2));
+        await Time.RunAsync(receiver.UntrackAsync(Room, "bot", LongLease));
+        nodes[0].System.ActorSelection($"{ActorPaths.Root}/shard-0").Tell(Crash.Delivery);
+        await Time.AdvanceAsync(Seconds(0.5));
+        Assert.Equal(stopping.Self, Assert.Single(reader.GetByKey("bot")).Node);
+
+        InMemoryTransport.Of(reader).LosesFrames = false;
+        await Time.RunAsync(left);
+        await Time.AdvanceAsync(Seconds(1));
+        Assert.False(reader.IsOnline("bot") || receiver.IsOnline("bot"));
     }
 
     [Fact]

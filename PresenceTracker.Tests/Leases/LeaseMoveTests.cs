@@ -57,7 +57,13 @@ public sealed class LeaseMoveTests : VirtualHostsTest
         // The holder keeps its copy while it waits for this node, so that copy reaches the receiver after the offer.
         InMemoryTransport.Of(silent).LosesFrames = true;
         await holder.TrackAsync(Room, "opens-the-window", Owner.Connection("c0"));
-        await holder.TrackAsync(Room, "bot", Owner.Lease(Seconds(20)));
+        await Time.AdvanceAsync(TimeSpan.Zero);
+
+        // No backup receives the lease either.
+        InMemoryTransport.Of(holder).LosesFrames = true;
+        await Time.RunAsync(holder.TrackAsync(Room, "bot", Owner.Lease(Seconds(20))));
+        InMemoryTransport.Of(holder).LosesFrames = false;
+        Assert.False(host.Tracker.IsOnline("bot"));
 
         await Time.RunAsync(holder.LeaveAsync());
         await Time.UntilAsync(() => handler.Events.Any(seen => seen.Item2 == KeyChange.Went));

@@ -115,6 +115,9 @@ public sealed class MissedRemovalTests : LeaseClusterTest
         await Time.RunAsync(holder.TrackManyAsync([.. leases]));
         await Time.UntilAsync(() => a.GetByOwner(LongLease.Id).Count == 10_000);
 
+        // Work takes no virtual time, so the stamps of the tracks have run ahead of the clocks.
+        await Time.AdvanceAsync(Seconds(1));
+
         // Unlike a pause, this also loses the first request.
         InMemoryTransport.Of(a).LosesFrames = true;
         using (Pause(holder))

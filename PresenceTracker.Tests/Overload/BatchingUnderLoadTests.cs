@@ -40,7 +40,7 @@ public sealed class BatchingUnderLoadTests : VirtualNodesTest
         (Runtime.OnEnqueued, Runtime.QueuedWork) = (_ => { }, 5);
 
         for (var room = 0; room < 20; room++)
-            await node.TrackAsync($"room:{room}", "ann", LongLease);
+            await node.TrackAsync($"room:{room}", "ann", Owner.Connection("tab"));
 
         Assert.InRange(await Time.UntilAsync(() => peer.Tracker.GetByKey("ann").Count() == 20), TimeSpan.Zero, Seconds(0.05));
         Assert.Equal(frames, metrics.Read("presence.gossip.sent", "kind=PushFrame"));

@@ -115,17 +115,17 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Key_that_disappears_with_its_killed_holder_is_reported_as_lost()
     {
-        Track("alice", meta: 1, At(10), node: 0);
-        Watch(node: 1).Joins(at: 10, "alice", 1).Leaves(at: 21, "alice", 1);
+        Track("alice", meta: 1, At(11.9), node: 0);
+        Watch(node: 1).Joins(at: 11.9, "alice", 1).Leaves(at: 21, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.KillAndRestart, 0, null, new Span(At(12), At(14))));
 
-        Assert.Contains("for 21.00–40.00", Assert.Single(LostRule.Check(_history, End).Violations), StringComparison.Ordinal);
+        Assert.Contains("for 21.00–41.90", Assert.Single(LostRule.Check(_history, End).Violations), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Key_that_was_tracked_just_before_its_holder_was_killed_may_be_missing_until_it_is_renewed()
+    public void Key_whose_track_returned_during_the_kill_of_its_holder_may_be_missing_until_it_is_renewed()
     {
-        Track("alice", meta: 1, At(11.5), node: 0);
+        Track("alice", meta: 1, At(12.5), node: 0);
         Watch(node: 1).Joins(at: 10, "alice", 1).Leaves(at: 21, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.KillAndRestart, 0, null, new Span(At(12), At(14))));
         Assert.Empty(LostRule.Check(_history, End).Violations);

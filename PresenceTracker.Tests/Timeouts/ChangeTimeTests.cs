@@ -36,7 +36,7 @@ public sealed class ChangeTimeTests : VirtualNodesTest
         var transport = InMemoryTransport.Of(nodes[0].Tracker);
 
         transport.LosesFrames = true;
-        await nodes[0].Tracker.TrackAsync(Room, "ann", LongLease).InTime();
+        await nodes[0].Tracker.TrackAsync(Room, "ann", Owner.Connection("tab")).InTime();
         await Time.AdvanceAsync(TimeSpan.Zero);
         transport.LosesFrames = false;
 
@@ -99,7 +99,7 @@ public sealed class ChangeTimeTests : VirtualNodesTest
 
     private async Task<TimeSpan> SpreadAsync(PresenceNode[] nodes, string key)
     {
-        await nodes[0].Tracker.TrackAsync(Room, key, LongLease).InTime();
+        await nodes[0].Tracker.TrackAsync(Room, key, Owner.Connection("tab")).InTime();
         return await Time.UntilAsync(() => nodes.All(node => node.Tracker.IsOnline(key)));
     }
 }

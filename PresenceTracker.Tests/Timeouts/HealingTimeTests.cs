@@ -3,6 +3,8 @@ namespace PresenceTracker.Tests.Timeouts;
 /// <summary>"Network partitions" in docs/reference/timeouts.md, and the time in which new nodes find each other.</summary>
 public sealed class HealingTimeTests : VirtualNodesTest
 {
+    private static readonly Owner Tab = Owner.Connection("tab");
+
     private static readonly TimeSpan RetryGate = PresenceConfig
         .ForNewSystem(new RemotingAddress("127.0.0.1", 0))
         .GetTimeSpan("akka.remote.retry-gate-closed-for");
@@ -110,7 +112,7 @@ public sealed class HealingTimeTests : VirtualNodesTest
         for (var n = 0; Received() == before; n++)
         {
             Assert.True(n < 600, "No message arrived within a minute.");
-            await sender.TrackAsync(Room, $"{n}", LongLease).InTime();
+            await sender.TrackAsync(Room, $"{n}", Tab).InTime();
             await Time.AdvanceAsync(Seconds(0.1));
         }
 
@@ -118,5 +120,5 @@ public sealed class HealingTimeTests : VirtualNodesTest
     }
 
     private static Task TrackOnEachAsync(PresenceNode[] nodes, string name) =>
-        Task.WhenAll(nodes.Select((node, index) => node.Tracker.TrackAsync(Room, $"{name} on {index}", LongLease))).InTime();
+        Task.WhenAll(nodes.Select((node, index) => node.Tracker.TrackAsync(Room, $"{name} on {index}", Tab))).InTime();
 }

@@ -37,14 +37,26 @@ internal static class HandoverCodec
                 Clock = (ulong)answer.Clock.Ticks,
                 IsStopping = answer.IsStopping,
             },
-            ProgressRequest(var replica) => new Schema.ProgressRequest { Replica = NamesCodec.Encode(replica, sender: null) },
-            Progress(var replica, var context) => new Schema.Progress
-            {
-                Replica = NamesCodec.Encode(replica, sender: null),
-                Context = context,
-            },
+            ProgressRequest request => EncodeProgressRequest(request),
+            Progress progress => EncodeProgress(progress),
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
         };
+
+    private static Schema.ProgressRequest EncodeProgressRequest(ProgressRequest request)
+    {
+        var encoded = new Schema.ProgressRequest { Replica = NamesCodec.Encode(request.Replica, sender: null) };
+        if (request.Changes is { } changes)
+            encoded.Dots = ChangesCodec.Encode(changes, isBrief: false);
+        return encoded;
+    }
+
+    private static Schema.Progress EncodeProgress(Progress progress)
+    {
+        var encoded = new Schema.Progress { Replica = NamesCodec.Encode(progress.Replica, sender: null), Context = progress.Context };
+        if (progress.Applied is { } applied)
+            encoded.Applied = applied;
+        return encoded;
+    }
 
     private static Schema.OfferedLease Encode(OfferedLease lease) =>
         new()
@@ -104,11 +116,20 @@ internal static class HandoverCodec
             fields.Flag(Schema.OfferAnswer.IsStoppingFieldNumber)
         );
 
-    private static ProgressRequest DecodeProgressRequest(in FieldIndex fields) =>
-        new(DecodeReplica(fields, Schema.ProgressRequest.ReplicaFieldNumber));
+    private static ProgressRequest DecodeProgressRequest(in FieldIndex fields)
+    {
+        var replica = DecodeReplica(fields, Schema.ProgressRequest.ReplicaFieldNumber);
+        var changes = fields.Has(Schema.ProgressRequest.DotsFieldNumber)
+            ? ChangesCodec.Decode(fields.Bytes(Schema.ProgressRequest.DotsFieldNumber), replica)
+            : null;
+        return new(replica) { Changes = changes };
+    }
 
     private static Progress DecodeProgress(in FieldIndex fields) =>
-        new(DecodeReplica(fields, Schema.Progress.ReplicaFieldNumber), fields.Number(Schema.Progress.ContextFieldNumber));
+        new(DecodeReplica(fields, Schema.Progress.ReplicaFieldNumber), fields.Number(Schema.Progress.ContextFieldNumber))
+        {
+            Applied = fields.OptionalNumber(Schema.Progress.AppliedFieldNumber),
+        };
 
     private static ReplicaId DecodeReplica(in FieldIndex fields, int field) =>
         NamesCodec.DecodeReplica(fields.Bytes(field, "a handover message", "replica"), sender: null);

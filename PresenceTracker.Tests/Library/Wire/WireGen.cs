@@ -262,7 +262,11 @@ internal static class WireGen
             Gen.Select(Gen.ULong[1, long.MaxValue], Gen.Int[0, int.MaxValue].Array[0, RemovalMessage.RecordsMax], Stamp)
                 .Select((first, counts, clock) => (LeaseMessage)new RemovalMessage.RemovalAnswer(first, [.. counts], clock)),
             AnyReplica.Select(replica => (LeaseMessage)new HandoverMessage.ProgressRequest(replica)),
-            Gen.Select(AnyReplica, Number).Select((replica, context) => (LeaseMessage)new HandoverMessage.Progress(replica, context)),
+            AnyReplica
+                .SelectMany(ChangesOf)
+                .Select(changes => (LeaseMessage)new HandoverMessage.ProgressRequest(changes.Replica) { Changes = changes }),
+            Gen.Select(AnyReplica, Number, Number)
+                .Select((replica, context, applied) => (LeaseMessage)new HandoverMessage.Progress(replica, context) { Applied = applied }),
             Gen.Select(Number, Call.Array[0, 12], Stamp)
                 .Select((token, calls, clock) => (LeaseMessage)new LeaseMessage.LeaseRequest(token, [.. calls]) { Clock = clock }),
             Gen.Select(Number, Gen.Enum<HolderAction>(), AnyPresenceId.Array[0, 12], Text(WireLimits.RemovalTextBytesMax), Stamp)
