@@ -24,7 +24,8 @@ internal sealed class LeaseBackups(ReplicationCore core)
     private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(500);
 
     // Longer than a round trip within a data center, and too short for a caller to notice a paused backup.
-    private static readonly TimeSpan HedgeAfter = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan HedgeAfterMin = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan HedgeAfterMax = TimeSpan.FromMilliseconds(100);
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LaggingRetryInterval = TimeSpan.FromSeconds(1);
@@ -36,11 +37,15 @@ internal sealed class LeaseBackups(ReplicationCore core)
     private List<Backup> _backups = [];
     private bool _haveMembersChanged;
     private ulong _confirmed;
+    private TimeSpan _meanWait;
     private Tick? _tick;
 
     private PresenceSet Set => core.Set;
 
     private MonotonicTime Now { get; set; }
+
+    // On a busy node or a long link, a fixed time would double every request.
+    private TimeSpan HedgeAfter => TimeSpan.FromTicks(Math.Clamp(3 * _meanWait.Ticks, HedgeAfterMin.Ticks, HedgeAfterMax.Ticks));
 
     public void OnMembershipChanged(MembershipEffect effect)
     {
@@ -175,6 +180,9 @@ internal sealed class LeaseBackups(ReplicationCore core)
             if (!isConfirmed && _backups.Exists(backup => !backup.IsLagging))
                 return;
 
+            // The moving average of TCP's round-trip time (RFC 6298).
+            if (isConfirmed)
+                _meanWait += (Now - write.At - _meanWait) / 8;
             _writes.Dequeue().Release(context);
         }
     }

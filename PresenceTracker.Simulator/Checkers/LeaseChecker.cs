@@ -16,7 +16,14 @@ internal sealed class LeaseChecker : Checker
                 )
             )
             {
-                if (!diff.Before.Concat(diff.After).Any(other => other.Id == yielded.Presence.Id && other.IsNewerThan(yielded.Presence)))
+                // Readers do not see the newer copy while an older one has its ref.
+                var copies = node.ShardOf(diff.Topic).Core.Set.Listing.WithId(yielded.Presence.Id);
+                if (
+                    !diff
+                        .Before.Concat(diff.After)
+                        .Concat(copies)
+                        .Any(other => other.Id == yielded.Presence.Id && other.IsNewerThan(yielded.Presence))
+                )
                 {
                     throw Violation($"{node} gave up {yielded.Presence} of term {yielded.Presence.Term}, but lists no newer one");
                 }
