@@ -50,6 +50,7 @@ internal sealed class HostFolder : IDisposable
             entry.ExtractToFile(folder.PathOf(entry.Name), overwrite: false);
         }
 
+        folder.AddDependency("DnsClient.dll");
         return folder;
     }
 
@@ -58,4 +59,12 @@ internal sealed class HostFolder : IDisposable
     public string PathOf(string file) => Path.Combine(_folder.FullName, file);
 
     public void Dispose() => _folder.Delete(recursive: true);
+
+    /// <summary>Lets the runtime load an assembly that the release needs, but today's Host does not list.</summary>
+    private void AddDependency(string file)
+    {
+        var path = Path.ChangeExtension(Program, ".deps.json");
+        var own = $"\"{Path.GetFileName(Program)}\":";
+        File.WriteAllText(path, File.ReadAllText(path).Replace(own, $"\"{file}\": {{}}, {own}", StringComparison.Ordinal));
+    }
 }
