@@ -119,7 +119,8 @@ internal sealed class OwnerWrite(WriteSteps node, IReadOnlyList<WriteOperation> 
     /// <summary>Sends ends, updates and changes of visibility to the listed holders that have not been asked yet.</summary>
     private IEnumerable<WriteStep> Forward(List<int> indexes, Func<Presence, bool> isIncluded)
     {
-        if (indexes.FindAll(HasMovedHere) is { Count: > 0 } moved)
+        var moved = indexes.FindAll(HasMovedHere);
+        if (moved.Count > 0)
         {
             var again = new WriteStep.Local([.. moved.Select(index => operations[index] with { NotAfter = Began })]);
             yield return again;
@@ -127,30 +128,19 @@ internal sealed class OwnerWrite(WriteSteps node, IReadOnlyList<WriteOperation> 
                 Merge(index, result);
         }
 
-        List<(int Index, Presence Copy)> copies = [];
-        foreach (var index in indexes.Where(index => operations[index] is WriteOperation.EndLease || IsMissing(index)))
-        {
-            var id = operations[index].Id;
-            var held = operations[index] is WriteOperation.EndLease ? node.Listed(id) : new[] { NewestElsewhere(id) }.OfType<Presence>();
-            copies.AddRange(
-                from copy in held
-                where !node.IsSelf(copy.Node) && isIncluded(copy) && _asked.Add((index, copy.Node))
-                select (index, copy)
-            );
-        }
-
+        var copies = CopiesToAsk(indexes, isIncluded);
         if (copies.Count == 0)
             yield break;
 
         // A node that has withdrawn still ends its presences, but no peer lists its other writes.
-        var byIsSent = copies.ToLookup(one =>
-            operations[one.Index] is WriteOperation.EndLease || !node.Directory.HasWithdrawn(one.Copy.Node)
-        );
+        var byIsSent = copies.ToLookup(one => IsEnd(one.Index) || !node.Directory.HasWithdrawn(one.Copy.Node));
+        var sent = byIsSent[true];
         var silent = byIsSent[false].ToList();
-        if (WriteStep.AtHolders.Of(byIsSent[true].Select(one => (one.Index, one.Copy.Node, CallOf(operations[one.Index])))) is { } remote)
+        var calls = sent.Select(one => (one.Index, one.Copy.Node, CallOf(operations[one.Index])));
+        if (WriteStep.AtHolders.Of(calls) is { } remote)
         {
             yield return remote;
-            foreach (var (one, answer) in byIsSent[true].Zip(remote.Answers))
+            foreach (var (one, answer) in sent.Zip(remote.Answers))
             {
                 Merge(one.Index, answer);
                 if (answer is null)
@@ -164,20 +154,52 @@ internal sealed class OwnerWrite(WriteSteps node, IReadOnlyList<WriteOperation> 
             if (operations[index] is not WriteOperation.Renew renew)
                 continue;
 
-            var (id, @ref, _, lease) = renew;
-            var track = new WriteOperation.Track(id, @ref, copy.Meta, copy.LeaveGrace, OrUpdate: false, lease, renew.Since);
-            var predecessor = new Predecessor(copy) { SuppliesMeta = true };
-            var takeover = new WriteStep.Local([Takeover(track with { IsInvisible = renew.IsInvisible }, predecessor)]);
+            var takeover = new WriteStep.Local([Takeover(renew, copy)]);
             yield return takeover;
             results[index] = takeover.Results[0];
         }
+    }
 
-        // A handover can bring the lease here, with a higher term, after the local step. One that a later call has tracked stays as it is.
-        bool HasMovedHere(int index) =>
-            operations[index] is not WriteOperation.EndLease
-            && IsMissing(index)
-            && node.Listed(operations[index].Id)
-                .Any(copy => node.IsSelf(copy.Node) && copy.Term > 1 && copy.Stamps.Renewal < Began && _asked.Add((index, copy.Node)));
+    private bool IsEnd(int index) => operations[index] is WriteOperation.EndLease;
+
+    /// <summary>
+    /// A handover can bring the lease here, with a higher term, after the local step. One that a later call has tracked stays as it is.
+    /// True at most once for an operation.
+    /// </summary>
+    private bool HasMovedHere(int index)
+    {
+        if (IsEnd(index) || !IsMissing(index))
+            return false;
+
+        var own = node.Listed(operations[index].Id).Where(copy => node.IsSelf(copy.Node));
+        var handedOver = own.Where(copy => copy.Term > 1 && copy.Stamps.Renewal < Began);
+        return handedOver.Any(copy => _asked.Add((index, copy.Node)));
+    }
+
+    /// <summary>An end goes to every holder, and any other write to the newest one. No holder is asked twice.</summary>
+    private List<(int Index, Presence Copy)> CopiesToAsk(List<int> indexes, Func<Presence, bool> isIncluded)
+    {
+        List<(int Index, Presence Copy)> copies = [];
+        foreach (var index in indexes.Where(index => IsEnd(index) || IsMissing(index)))
+        {
+            var id = operations[index].Id;
+            var held = IsEnd(index) ? node.Listed(id) : new[] { NewestElsewhere(id) }.OfType<Presence>();
+            foreach (var copy in held.Where(copy => !node.IsSelf(copy.Node) && isIncluded(copy)))
+            {
+                if (_asked.Add((index, copy.Node)))
+                    copies.Add((index, copy));
+            }
+        }
+
+        return copies;
+    }
+
+    private WriteOperation.Track Takeover(WriteOperation.Renew renew, Presence copy)
+    {
+        var (id, @ref, _, lease) = renew;
+        var track = new WriteOperation.Track(id, @ref, copy.Meta, copy.LeaveGrace, OrUpdate: false, lease, renew.Since);
+        var predecessor = new Predecessor(copy) { SuppliesMeta = true };
+        return Takeover(track with { IsInvisible = renew.IsInvisible }, predecessor);
     }
 
     // After an answer, the track must follow whatever has ended the lease there. After silence, it must not undo a later call.

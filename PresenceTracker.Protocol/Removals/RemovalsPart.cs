@@ -170,9 +170,13 @@ internal sealed class RemovalsPart
     private void OnLost(RemovalPeer lost, IPartContext context)
     {
         lost.IsDown = true;
-        var preferred = _peers.TakeWhile(peer => peer.Key < _processId).Select(peer => peer.Value).Where(peer => !peer.IsDown);
-        var lastHeir = preferred.OrderBy(peer => peer.MetAt).ElementAtOrDefault(Heirs - 1);
-        if (_copies.TakeOrphans(isHeir: receivedAt => !(lastHeir?.MetAt < receivedAt)) is [_, ..] orphans)
+        var lowerPeers = _peers.TakeWhile(peer => peer.Key < _processId).Select(peer => peer.Value);
+        var rivals = lowerPeers.Where(peer => !peer.IsDown).OrderBy(peer => peer.MetAt);
+
+        // From then on, enough peers come before this node. Null if there are still too few.
+        var outrankedSince = rivals.ElementAtOrDefault(Heirs - 1)?.MetAt;
+        var orphans = _copies.TakeOrphans(isHeir: receivedAt => outrankedSince is null || receivedAt <= outrankedSince);
+        if (orphans.Count > 0)
             _sender.Inherit(orphans, context);
     }
 

@@ -411,17 +411,23 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         MonotonicTime now
     )
     {
-        track = track.LeaveGrace < ProvisionalGrace ? track with { LeaveGrace = ProvisionalGrace } : track;
-        var ended = track.Predecessor is { HasEnded: true } predecessor ? predecessor.Copy.Node : null;
-        if (
-            set.Listing.NewestOf(track.Id) is not { } listed
-            || listed.Node == ended
-            || ends.After(track.Id, listed.Stamps.Renewal, now) is not null
-        )
+        if (track.LeaveGrace < ProvisionalGrace)
+            track = track with { LeaveGrace = ProvisionalGrace };
+
+        if (set.Listing.NewestOf(track.Id) is not { } listed)
+            return (track, term, lease);
+
+        var hasEndedAtHolder = track.Predecessor is { HasEnded: true } predecessor && predecessor.Copy.Node == listed.Node;
+        if (hasEndedAtHolder)
+            return (track, term, lease);
+
+        var laterEnd = ends.After(track.Id, listed.Stamps.Renewal, now);
+        if (laterEnd is not null)
             return (track, term, lease);
 
         // This is a renewal: the holder was silent, or the caller chose this node just before it released the lease.
-        lease = LeaseRegisters.Of(listed).Merge(track.OrUpdate ? lease : lease with { Stamps = lease.Stamps with { Meta = default } });
+        var written = track.OrUpdate ? lease : lease with { Stamps = lease.Stamps with { Meta = default } };
+        lease = LeaseRegisters.Of(listed).Merge(written);
         if (lease.IsInvisible != listed.IsInvisible)
             return (track, term, lease);
 
