@@ -14,6 +14,16 @@ public sealed class RoomSimulationTests
     public void Decisions_are_linearizable_through_loss_pauses_and_restarts() =>
         AssertPasses(RoomOrderSimulation.SeedInterval, seed => RoomOrderSimulation.Run(seed));
 
+    [Theory]
+    [InlineData(42)]
+    [InlineData(120)]
+    [InlineData(162)]
+    [InlineData(225)]
+    public void Nodes_that_queue_for_a_lock_detect_a_silent_node_together(ulong seed) => Assert.Null(RoomOrderSimulation.Run(seed).Failure);
+
+    [Fact]
+    public void A_node_that_returns_during_two_other_rounds_causes_no_deadlock() => Assert.Null(RoomOrderSimulation.Run(159).Failure);
+
     [Fact]
     public void Racing_newcomers_fill_the_seats_exactly() =>
         AssertPasses(AdmissionSimulation.SeedInterval, seed => AdmissionSimulation.Run(seed));

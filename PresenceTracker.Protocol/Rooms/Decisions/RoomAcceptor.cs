@@ -63,6 +63,10 @@ internal sealed class RoomAcceptor(RoomPeers peers, RoomTable table, Func<string
         if (!peers.Knows(from))
             return new RoomMessage.ClaimDeferred(room, stamp);
 
+        // Before any deferral. A round defers the nodes that it has fenced even if their claims are earlier, which could close a cycle.
+        if (claim.Members is not null && Fences.IsOutdated(from, claim))
+            return RejectionOf(claim);
+
         if (own is not null && own.Precedes(peers.Self, from, stamp))
         {
             own.Defer(from, claim);
@@ -71,8 +75,6 @@ internal sealed class RoomAcceptor(RoomPeers peers, RoomTable table, Func<string
 
         if (claim.Members is null)
             return new RoomMessage.ClaimGranted(room, stamp) { Digest = PreviousRelease.DigestOf(list(room), peers.Self) };
-        if (Fences.IsOutdated(from, claim))
-            return RejectionOf(claim);
 
         Fences.Raise(from, claim);
         var newer = table[room].WrittenAt > claim.WrittenAt ? table[room] : null;

@@ -114,7 +114,7 @@ internal sealed class RoomDecisions
 
     private void Tick(IPartContext context)
     {
-        _peers.Tick([.. _proposers.Values.SelectMany(proposer => proposer.Round!.AwaitedProcesses)], context);
+        _peers.Tick(isWaiting: _proposers.Values.Any(proposer => !proposer.Round!.IsAnswered), context);
         foreach (var room in _proposers.Keys.ToList())
             Run(room, proposer => proposer.Tick(context));
         StopAwaitingSilentPeers(context);

@@ -11,7 +11,7 @@ internal sealed class RoomPeers(NodeDirectory directory)
     // Counted in ticks instead of time, so that this node's own pause makes no peer look silent.
     private const int TicksUntilSilent = 9;
 
-    // By process id, the ticks at which this node has waited for the peer since its last answer.
+    // By process id, the ticks at which this node has been waiting since the peer's last answer.
     private readonly SortedDictionary<ulong, int> _quietTicks = [];
 
     public NodeId Self => directory.Self;
@@ -36,8 +36,11 @@ internal sealed class RoomPeers(NodeDirectory directory)
     /// <summary>This node has not been reading, so answers may be waiting in its buffers.</summary>
     public void OnStalled() => _quietTicks.Clear();
 
-    /// <param name="awaited">The process ids of the peers that a round waits for.</param>
-    public void Tick(SortedSet<ulong> awaited, IPartContext context)
+    /// <param name="isWaiting">
+    /// Whether a round waits for any peer. All peers are then probed, because that one may be waiting for a silent node itself. Otherwise
+    /// each node in the queue for a lock would find that out only in its own turn.
+    /// </param>
+    public void Tick(bool isWaiting, IPartContext context)
     {
         var live = Live.Select(peer => peer.Node).ToList();
         foreach (var gone in _quietTicks.Keys.Except(live.Select(ProcessOf)).ToList())
@@ -46,7 +49,7 @@ internal sealed class RoomPeers(NodeDirectory directory)
         foreach (var peer in live)
         {
             var ticks = _quietTicks.GetValueOrDefault(ProcessOf(peer));
-            if (ticks < TicksUntilSilent && !awaited.Contains(ProcessOf(peer)))
+            if (ticks < TicksUntilSilent && !isWaiting)
                 continue;
 
             _quietTicks[ProcessOf(peer)] = Math.Min(ticks + 1, TicksUntilSilent);
