@@ -55,13 +55,23 @@ internal sealed class LostChecker : Checker
 
             if (change.Kind == PresenceEventKind.Left && !IsTakenOver(change.Presence, batch) && !HasArrived(node, shard, change, batch))
             {
-                RequireValidReason(node, shard, change.Presence, isUpdated: false, $"left {node} ({change.Reason})");
+                RequireValidReason(node, shard, change.Presence, isUpdated: StaysListed(change, batch), $"left {node} ({change.Reason})");
             }
             else if (change.Kind == PresenceEventKind.Updated)
             {
                 RequireValidReason(node, shard, change.Previous!, isUpdated: true, $"became {change.Presence} on {node}");
             }
         }
+    }
+
+    // An adopter's copy can bring a lease's update before its holder does. The outdated version then leaves, instead of being updated.
+    private static bool StaysListed(PresenceEvent left, ChangeBatch batch)
+    {
+        if (left.Reason != LeaveReason.Replaced || left.Presence.Term == 0)
+            return false;
+
+        var after = batch.AllDiffs.Where(diff => diff.Topic == left.Presence.Topic).Select(diff => diff.After);
+        return after.SelectMany(topic => topic.GetByKey(left.Presence.Key)).Any(listed => listed.Id == left.Presence.Id);
     }
 
     private static bool IsTakenOver(Presence left, ChangeBatch batch) =>
