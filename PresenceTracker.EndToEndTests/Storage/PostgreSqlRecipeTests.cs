@@ -33,6 +33,9 @@ public sealed class PostgreSqlRecipeTests(PostgresServer server) : IClassFixture
         var url = await CreateDatabaseAsync();
         await using (var before = await HostNode.StartAsync("--store", url))
             await before.Tracker.BanAsync("troll", TimeSpan.FromHours(1));
+
+        // Tables that an earlier release created still have the database's default privileges.
+        await PostgresServer.ExecuteAsync(url, "GRANT SELECT ON ALL TABLES IN SCHEMA public TO anon");
         Assert.Equal("4 of 4", await PostgresServer.PsqlAsync(url, "-c", TablesOfBrowsers));
 
         await PostgresServer.ExecuteAsync(url, string.Join('\n', Scripts));
