@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Hosting;
 using PresenceTracker.Handlers;
 
 namespace PresenceTracker.EndToEndTests.Load;
