@@ -37,6 +37,7 @@ internal sealed class Connector
 
     private readonly ClientLoop _loop;
     private readonly ClientIdentity _identity;
+    private readonly Func<bool> _isDownloading;
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ClosingNotices _notices = new();
     private Action<IHubTransport>? _setUpTransport;
@@ -47,6 +48,7 @@ internal sealed class Connector
 
     // Completes when the connection of the latest session has closed.
     private Task<Exception?>? _closed;
+    private SilenceWatch? _silenceWatch;
 
     // Set only during the backoff, whose length grows with the failures.
     private IDisposable? _reconnectTimer;
@@ -57,9 +59,10 @@ internal sealed class Connector
     // sends it back on a reconnect, so that it does not count as a new login. A server that limits logins closes the oldest.
     private IHubTransport? _loginTransport;
 
-    public Connector(ClientLoop loop, IHubTransport transport, ClientIdentity identity)
+    /// <param name="isDownloading">Whether the client is waiting for a list or a view, which can be one large message.</param>
+    public Connector(ClientLoop loop, IHubTransport transport, ClientIdentity identity, Func<bool> isDownloading)
     {
-        (_loop, Transport, _identity) = (loop, transport, identity);
+        (_loop, Transport, _identity, _isDownloading) = (loop, transport, identity, isDownloading);
         ForEachTransport(each =>
         {
             each.Identify(identity);
@@ -298,6 +301,8 @@ internal sealed class Connector
     {
         var session = Session = new HubSession(_loop, Transport, Reconnect);
         (_closed, Status, Error) = (closed, PresenceConnectionStatus.Connected, null);
+        _silenceWatch = new SilenceWatch(_loop, Transport, session, _isDownloading);
+        _silenceWatch.Start();
         _loop.When(closed, _ =>
         {
             if (Session == session)
@@ -316,6 +321,7 @@ internal sealed class Connector
     {
         var session = Session!;
         (Session, Status) = (null, PresenceConnectionStatus.Reconnecting);
+        _silenceWatch!.Dispose();
         session.End(cause);
         SessionEnded?.Invoke();
 

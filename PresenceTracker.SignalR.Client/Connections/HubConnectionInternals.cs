@@ -30,13 +30,18 @@ internal static class HubConnectionInternals
         if (services is not null && factoryField?.GetValue(connection) is HttpConnectionFactory http)
             factoryField.SetValue(connection, factory = new(http, canMove: false));
 
-        // Without this wrapper, the client's events wait behind the application's event handlers.
+        // Without these wrappers, the client's events wait behind the application's event handlers, and only SignalR notices silence.
         EventReceiver? events = null;
+        TrafficMonitor? traffic = null;
         var protocolField = Find<IHubProtocol>("_protocol");
         if (protocolField?.GetValue(connection) is IHubProtocol protocol)
-            protocolField.SetValue(connection, events = new(protocol));
+        {
+            traffic = new(protocol);
+            events = new(traffic);
+            protocolField.SetValue(connection, events);
+        }
 
-        return new(connection, services, factory, events, missing);
+        return new(connection, services, factory, events, traffic, missing);
 
         FieldInfo? Find<T>(string name)
         {

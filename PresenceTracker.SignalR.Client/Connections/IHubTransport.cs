@@ -8,6 +8,15 @@ internal interface IHubTransport : IAsyncDisposable
     /// <summary>Whether the application can use the connection for its own calls and events.</summary>
     bool IsShared => false;
 
+    /// <summary>Whether a call or a stream of the application has not completed yet.</summary>
+    bool HasApplicationCall => false;
+
+    /// <summary>Changes whenever data arrives. Null if the client cannot see that, or if the server may send no pings.</summary>
+    int? ReceiveCount => null;
+
+    /// <summary>The time without data after which SignalR closes the connection.</summary>
+    TimeSpan ServerTimeout => TimeSpan.Zero;
+
     /// <summary>The options of the connection's JSON protocol, if they are known.</summary>
     JsonSerializerOptions? JsonOptions => null;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 
 namespace PresenceTracker.SignalR.Client.Connections;
 
@@ -18,6 +19,9 @@ internal sealed class IdentifyingConnectionFactory(IConnectionFactory inner, boo
 
     /// <summary>The URL of the latest attempt.</summary>
     public Uri? LastUrl { get; private set; }
+
+    /// <summary>Whether the server pings the latest connection. False for long polling, and before this factory has opened one.</summary>
+    public bool ReceivesPings { get; private set; }
 
     public ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
@@ -39,9 +43,11 @@ internal sealed class IdentifyingConnectionFactory(IConnectionFactory inner, boo
     private static bool IsSigned(Uri url) =>
         Regex.IsMatch(url.Query, @"[?&][\w-]*(sig|signature|hmac)=", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant);
 
-    private ValueTask<ConnectionContext> OpenAsync(EndPoint endpoint, CancellationToken cancellationToken)
+    private async ValueTask<ConnectionContext> OpenAsync(EndPoint endpoint, CancellationToken cancellationToken)
     {
         LastUrl = (endpoint as UriEndPoint)?.Uri;
-        return inner.ConnectAsync(endpoint, cancellationToken);
+        var connection = await inner.ConnectAsync(endpoint, cancellationToken).ConfigureAwait(false);
+        ReceivesPings = connection.Features.Get<IConnectionInherentKeepAliveFeature>() is not { HasInherentKeepAlive: true };
+        return connection;
     }
 }

@@ -20,7 +20,9 @@ internal sealed class SignalRTransport : IHubTransport
     private readonly HttpConnectionOptions? _http;
     private readonly IdentifyingConnectionFactory? _factory; // Adds the client's ID to the URL. Otherwise OpenAsync sends it in a call.
     private readonly EventReceiver? _events; // Handles events as they are parsed, so that they do not wait for other handlers.
+    private readonly TrafficMonitor? _traffic;
     private readonly bool _usesMessagePack;
+    private int _ownPendingCalls;
     private ClientIdentity? _identity;
     private volatile Task<string?>? _lastToken;
     private volatile TaskCompletionSource<Exception?>? _closed;
@@ -40,7 +42,7 @@ internal sealed class SignalRTransport : IHubTransport
     public SignalRTransport(ConnectionParts parts, TimeProvider time)
     {
         _time = time;
-        (_connection, var services, _factory, _events, MissingFields) = parts;
+        (_connection, var services, _factory, _events, _traffic, MissingFields) = parts;
         _usesMessagePack = services?.GetService<IHubProtocol>()?.Name == "messagepack";
         _http = services?.GetService<IOptions<HttpConnectionOptions>>()?.Value;
 
@@ -55,6 +57,12 @@ internal sealed class SignalRTransport : IHubTransport
     }
 
     public bool IsShared => CreateNext is null;
+
+    public bool HasApplicationCall => _traffic?.PendingCalls > Volatile.Read(ref _ownPendingCalls);
+
+    public int? ReceiveCount => _factory is { ReceivesPings: true } ? _traffic?.ReceiveCount : null;
+
+    public TimeSpan ServerTimeout => _connection.ServerTimeout;
 
     /// <inheritdoc cref="ConnectionParts.MissingFields"/>
     public IReadOnlyList<string> MissingFields { get; }
@@ -126,7 +134,16 @@ internal sealed class SignalRTransport : IHubTransport
     {
         if (_usesMessagePack)
             arguments = Array.ConvertAll(arguments, argument => argument is JsonElement json ? WireValues.ToPrimitives(json) : argument);
-        return WireValues.ToJson(await _connection.InvokeCoreAsync(method, ReceivedType, arguments).ConfigureAwait(false));
+
+        Interlocked.Increment(ref _ownPendingCalls);
+        try
+        {
+            return WireValues.ToJson(await _connection.InvokeCoreAsync(method, ReceivedType, arguments).ConfigureAwait(false));
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _ownPendingCalls);
+        }
     }
 
     public Task EnableAsync(string method) => _connection.SendAsync(method);
@@ -169,8 +186,11 @@ internal sealed class SignalRTransport : IHubTransport
     private Task OnClosed(Exception? error)
     {
         var isStale = _connection.State == HubConnectionState.Connected && _connectionId is { } id && id == _connection.ConnectionId;
-        if (!isStale)
-            _closed?.TrySetResult(error);
+        if (isStale)
+            return Task.CompletedTask;
+
+        _traffic?.OnClosed();
+        _closed?.TrySetResult(error);
         return Task.CompletedTask;
     }
 }

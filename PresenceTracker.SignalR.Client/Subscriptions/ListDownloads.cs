@@ -27,6 +27,8 @@ internal sealed class ListDownloads(ClientLoop loop)
     private readonly List<Download> _pending = [];
     private readonly Dictionary<string, (int Count, TimeSpan RetryAt)> _losses = new(StringComparer.Ordinal);
 
+    public bool IsAnyPending => _pending.Count > 0;
+
     /// <summary>Makes a call after which the server sends the topic's list, unless that list is paused after lost connections.</summary>
     public void Request(string topic, HubSession session, Step step, Action<JsonElement> accepted, Action<HubException> rejected)
     {

@@ -19,7 +19,7 @@ internal sealed class Reconciler
     public Reconciler(ClientLoop loop, IHubTransport transport, ClientJson json, ClientIdentity identity)
     {
         (Loop, Json) = (loop, json);
-        Connector = new Connector(loop, transport, identity);
+        Connector = new Connector(loop, transport, identity, IsDownloading);
         Inbox = new MessageInbox((topic, message) => _topics.GetValueOrDefault(topic)?.OnMessage(message), OnMessagesMissed);
         Lists = new ListDownloads(loop);
         Mover = new Mover(this);
@@ -98,6 +98,10 @@ internal sealed class Reconciler
         foreach (var topic in _topics.Values)
             topic.OnClientStopped(error);
     }
+
+    // A list or the first frame of a view can also arrive before the reply to its call.
+    private bool IsDownloading() =>
+        Lists.IsAnyPending || _subscriptions.Exists(subscription => subscription.InFlight?.Kind == StepKind.Addition);
 
     private Step? NextStepOf(Subscription subscription) => Connector.Session is null ? null : subscription.InFlight ?? subscription.Plan();
 

@@ -60,7 +60,7 @@ export async function getReadiness() {
     }
 }
 
-/** Calls the function repeatedly. A page needs this to notice a paused node, because its hub connection times out only after 30 s. */
+/** Calls the function repeatedly. A page notices a paused node this way about 10 s before its hub connection does. */
 export async function pollWhileVisible(poll) {
     for (; ;) {
         await new Promise(resolve => setTimeout(resolve, POLL_GAP_MS));

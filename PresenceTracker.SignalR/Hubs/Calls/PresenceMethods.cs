@@ -35,7 +35,7 @@ internal sealed record PresenceMethod(Func<IReadOnlyList<object?>, object?[]>? S
 internal static class PresenceMethods
 {
     // No hub has this method. Our clients call it to check that the server responds.
-    private const string Probe = "presence.probe";
+    public const string Probe = "presence.probe";
 
     private static readonly PresenceMethod OfTopic = new(arguments => [arguments[0]]);
     private static readonly PresenceMethod OfKeys = new(_ => [Subject.Keys]);

@@ -13,8 +13,8 @@ internal sealed class PresenceProtocolResolver(IHubProtocolResolver inner, Type 
     {
         var protocol = inner.GetProtocol(protocolName, supportedProtocols) switch
         {
-            { Name: MessagePackProtocol.ProtocolName } found => new LimitReportingProtocol(new MessagePackProtocol(found), bytesMax),
-            { Name: "json" } found => new LimitReportingProtocol(found, bytesMax),
+            { Name: MessagePackProtocol.ProtocolName } found => Decorate(new MessagePackProtocol(found)),
+            { Name: "json" } found => Decorate(found),
             var other => other,
         };
         if (protocol is null || !hubType.IsAssignableTo(typeof(PresenceHub)))
@@ -23,4 +23,6 @@ internal sealed class PresenceProtocolResolver(IHubProtocolResolver inner, Type 
         var redacting = new TokenRedactingProtocol(protocol);
         return protocol is LimitReportingProtocol ? new UpdateMergingProtocol(redacting) : redacting;
     }
+
+    private LimitReportingProtocol Decorate(IHubProtocol protocol) => new(new ProbeProtocol(protocol), bytesMax);
 }

@@ -281,6 +281,7 @@ var wellFormedJson = (json) => json.replace(/\\(?:(ud[89a-f]..)|.)/g, (escape, h
 var CALL_BYTES_MAX = 32e3;
 var REPLY_TIMEOUT_MS = 35e3;
 var PROBE_METHOD = "presence.probe";
+var probe = (hub) => hub.invoke(PROBE_METHOD).then(() => true, (error) => RefusedError.isAnswer(error, PROBE_METHOD));
 var asError = (error) => error instanceof Error ? error : new Error(String(error));
 var isOpen = (hub) => hub.state === "Connected";
 var Session = class {
@@ -314,6 +315,9 @@ var Session = class {
       clearTimeout(this.#replyTimer);
       queueMicrotask(() => this.#pending.forEach((reject) => reject(new Error("The connection has ended."))));
     });
+  }
+  get pendingCalls() {
+    return this.#pending.size;
   }
   get isIdle() {
     return this.#pending.size === 0;
@@ -375,14 +379,14 @@ var Session = class {
     };
     const message = `The server did not respond to a call within ${REPLY_TIMEOUT_MS / 1e3} seconds.`;
     const resume = () => afterHalf(() => this.#drop(new Error(message)));
-    afterHalf(this.isShared ? () => void this.hub.invoke(PROBE_METHOD).then(resume, resume) : resume);
+    afterHalf(this.isShared ? () => void probe(this.hub).then(resume) : resume);
   }
 };
 
 // src/connections/socket-guard.ts
 var CONNECT_TIMEOUT_MS = 15e3;
 var SOCKET_CONNECTING = 0;
-var guardSocket = (Socket, { getSignal, isHandshakeNext, attempted }) => new Proxy(Socket, {
+var guardSocket = (Socket, { getSignal, isHandshakeNext, attempted, created }) => new Proxy(Socket, {
   construct(_, args) {
     const socket = new Socket(...args);
     const headers = { ...args[2]?.headers };
@@ -397,6 +401,7 @@ var guardSocket = (Socket, { getSignal, isHandshakeNext, attempted }) => new Pro
     attempted?.(void 0);
     void Promise.resolve().then(() => {
       socket.addEventListener?.("error", () => attempted?.(pending));
+      created?.(socket);
       afterAttempt(socket, () => {
         pending = void 0;
         cancel();
@@ -424,6 +429,23 @@ function ignoreMessagesBeforeHandshake(socket) {
   socket.send = (data) => {
     Object.assign(socket, { onmessage, send }).send(data);
   };
+}
+
+// src/connections/socket-traffic.ts
+var SOCKET_OPEN = 1;
+var latestSockets = /* @__PURE__ */ new WeakMap();
+function observeSocket(hub, socket) {
+  const traffic = { socket, messages: 0 };
+  latestSockets.set(hub, traffic);
+  const { onmessage } = socket;
+  socket.onmessage = (event) => {
+    traffic.messages++;
+    onmessage?.call(socket, event);
+  };
+}
+function countReceived(hub) {
+  const traffic = latestSockets.get(hub);
+  return traffic?.socket.readyState === SOCKET_OPEN ? traffic.messages : void 0;
 }
 
 // src/connections/signalr-internals.ts
@@ -454,10 +476,15 @@ function interceptWaits(hub, log, getSignal, wrapTokenCallback) {
   options.WebSocket &&= guardSocket(options.WebSocket, {
     getSignal,
     isHandshakeNext: () => !isOpen(hub),
-    attempted: (failed) => void failedSockets.set(hub, failed)
+    attempted: (failed) => void failedSockets.set(hub, failed),
+    created: (socket) => observeSocket(hub, socket)
   });
 }
-var hasPendingCalls = (hub) => Object.values(hub).some((field) => field?.constructor === Object && Object.keys(field).some((id) => /^\d+$/.test(id)));
+function countPendingCalls(hub) {
+  const plainObjects = Object.values(hub).filter((field) => field?.constructor === Object);
+  return plainObjects.flatMap(Object.keys).filter((id) => /^\d+$/.test(id)).length;
+}
+var hasPendingCalls = (hub) => countPendingCalls(hub) > 0;
 
 // src/connections/connect-timeout.ts
 var withConnectTimeout = (options = {}) => {
@@ -990,6 +1017,71 @@ function randomId() {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
+// src/connections/silence-watch.ts
+var TICK_MS = 1e3;
+var PROBE_AFTER_SECONDS = 7;
+var REPLY_SECONDS = 7;
+var BUSY_REPLY_SECONDS = 10;
+var DEFAULT_PING_SECONDS = 15;
+var SilenceWatch = class {
+  #session;
+  #observer;
+  #timer;
+  #received;
+  #silentSeconds = 0;
+  // The value of #silentSeconds that ends the session. Undefined until the probe is sent.
+  #limit;
+  constructor(session, observer) {
+    this.#session = session;
+    this.#observer = observer;
+  }
+  /** Does nothing unless the client sees the connection's WebSocket. Without the server's pings, a busy hub would look silent. */
+  start() {
+    const { hub, ended } = this.#session;
+    if (countReceived(hub) !== void 0) {
+      ended.addEventListener("abort", () => clearTimeout(this.#timer));
+      this.#timer = setTimeout(() => this.#tick(), TICK_MS);
+    }
+  }
+  #tick() {
+    this.#timer = setTimeout(() => this.#tick(), TICK_MS);
+    const received = countReceived(this.#session.hub);
+    if (received === void 0 || received !== this.#received) {
+      this.#received = received;
+      this.#silentSeconds = 0;
+      this.#limit = void 0;
+      return;
+    }
+    this.#silentSeconds++;
+    if (this.#limit === void 0) {
+      this.#probeIfDue();
+    } else if (this.#silentSeconds >= this.#limit) {
+      this.#observer.drop(new Error(`The server did not respond for ${this.#silentSeconds} seconds.`));
+    }
+  }
+  #probeIfDue() {
+    if (this.#silentSeconds < this.#probeAfterSeconds) {
+      return;
+    }
+    if (this.#observer.isDownloading() || this.#hasApplicationCall) {
+      return;
+    }
+    const { hub, isShared, isIdle } = this.#session;
+    const mayBeBusy = isShared || !isIdle;
+    this.#limit = this.#silentSeconds + (mayBeBusy ? BUSY_REPLY_SECONDS : REPLY_SECONDS);
+    void probe(hub);
+  }
+  /** SignalR requires a timeout of twice the server's ping interval, so a longer timeout means that the pings may be further apart. */
+  get #probeAfterSeconds() {
+    const pingSeconds = this.#session.hub.serverTimeoutInMilliseconds / 1e3 / 2;
+    return PROBE_AFTER_SECONDS + Math.max(0, pingSeconds - DEFAULT_PING_SECONDS);
+  }
+  get #hasApplicationCall() {
+    const { hub, isShared, pendingCalls } = this.#session;
+    return isShared && countPendingCalls(hub) > pendingCalls;
+  }
+};
+
 // src/connections/connection.ts
 var STABLE_AFTER_MS = 1e3;
 var REJECTION_MS_MAX = 15e3;
@@ -1165,10 +1257,8 @@ var Connection = class {
     this.#identity.addTo(hub, { canMove: this.#buildHub !== void 0 });
     return hub.start();
   }
-  /** Calls a method that no hub has, so the server's rejection proves that the connection is alive. */
   #responds(hub, timeoutMs) {
-    const isAnswered = hub.invoke(PROBE_METHOD).then(() => true, (error) => RefusedError.isAnswer(error, PROBE_METHOD));
-    return withDeadline(timeoutMs, this.phase, isAnswered);
+    return withDeadline(timeoutMs, this.phase, probe(hub));
   }
   /** Disconnects on leaving the page. Reconnects or checks when it or the network is back. An arrow function, so it can be removed. */
   #pageChanged = ({ type }) => {
@@ -1207,6 +1297,7 @@ var Connection = class {
     this.#endPhase();
     this.#closing = {};
     const session = this.session = new Session(hub, this.#buildHub === void 0, this.phase, (cause) => this.drop(cause));
+    new SilenceWatch(session, { isDownloading: () => this.#observer.isDownloading(), drop: (cause) => this.drop(cause) }).start();
     session.onJoined = () => this.#identity.place = hub === this.#loginHub ? this.#identity.place : void 0;
     session.invoke("EnablePresenceNotices").then(() => session.isStandardHub = true, () => {
     });
@@ -1308,7 +1399,12 @@ var Connection = class {
 // src/connections/signalr.ts
 async function buildHub(url, log, getSignal, accessTokenFactory) {
   const { HubConnectionBuilder, HttpTransportType, LogLevel } = await loadSignalR();
-  const socket = socketOption({ getSignal, isHandshakeNext: () => true, attempted: (failed) => void failedSockets.set(hub, failed) });
+  const socket = socketOption({
+    getSignal,
+    isHandshakeNext: () => true,
+    attempted: (failed) => void failedSockets.set(hub, failed),
+    created: (each) => observeSocket(hub, each)
+  });
   const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets, ...accessTokenFactory && { accessTokenFactory } };
   const hub = new HubConnectionBuilder().withUrl(url, { ...options, ...socket }).configureLogging(LogLevel.None).build();
   if (!socket) {
@@ -1606,6 +1702,9 @@ var ListDownloads = class {
   // By topic, in the order of the calls.
   #pending = /* @__PURE__ */ new Map();
   #losses = /* @__PURE__ */ new Map();
+  get isAnyPending() {
+    return this.#pending.size > 0;
+  }
   /** Makes a call after which the server sends the topic's list, unless that list is paused after lost connections. */
   async request(topic, session, call) {
     const { count = 0, retryAt = 0 } = this.#losses.get(topic) ?? {};
@@ -1659,8 +1758,8 @@ var ListDownloads = class {
   }
   /** A slow authorizer or a busy node holds the list back, and a derived hub may send none. A reply shows that no list is blocking yet. */
   #probeLater(topic, download, session) {
-    const onReply = (error) => {
-      if (this.#pending.get(topic) !== download || !RefusedError.isAnswer(error, PROBE_METHOD)) {
+    const onReply = (hasResponded) => {
+      if (this.#pending.get(topic) !== download || !hasResponded) {
         return;
       }
       download.overdueAt = performance.now() + 2 * OVERDUE_AFTER_MS;
@@ -1670,7 +1769,7 @@ var ListDownloads = class {
         this.forget(topic);
       }
     };
-    download.probeTimer = setTimeout(() => void session.hub.invoke(PROBE_METHOD).catch(onReply), OVERDUE_AFTER_MS);
+    download.probeTimer = setTimeout(() => void probe(session.hub).then(onReply), OVERDUE_AFTER_MS);
   }
   #stopWaiting(topic) {
     clearTimeout(this.#pending.get(topic)?.probeTimer);
@@ -1708,6 +1807,10 @@ var Reconciler = class {
   }
   get isIdle() {
     return this.#inFlight.size === 0;
+  }
+  /** Whether a list or the first frame of a view may be on its way. Either can arrive before the reply to its call. */
+  get isDownloading() {
+    return this.lists.isAnyPending || [...this.#inFlight.values()].some((step) => step.kind === "add");
   }
   get isRestoring() {
     return this.moveStage === "restoring" && this.session !== void 0;
@@ -3536,6 +3639,7 @@ var PresenceClient = class PresenceClient extends Unproxied {
       askedToMove: () => void this.#mover.moveIfAsked(),
       sessionStarted: (session) => this.#sessionStarted(session),
       sessionEnded: () => this.#sessionEnded(),
+      isDownloading: () => this.reconciler.isDownloading,
       replaced: (error) => this.#replaced(error),
       failed: (error, isForToken) => this.#failed(error, isForToken)
     });

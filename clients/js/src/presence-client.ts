@@ -93,6 +93,7 @@ export class PresenceClient extends Unproxied {
       askedToMove: () => void this.#mover.moveIfAsked(),
       sessionStarted: session => this.#sessionStarted(session),
       sessionEnded: () => this.#sessionEnded(),
+      isDownloading: () => this.reconciler.isDownloading,
       replaced: error => this.#replaced(error),
       failed: (error, isForToken) => this.#failed(error, isForToken),
     });

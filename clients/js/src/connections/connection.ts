@@ -6,8 +6,9 @@ import { type Notice, RefusedError } from "../common/refused-error.js";
 import { type ClientIdentity, hasSignedUrl } from "./client-identity.js";
 import { CredentialsCheck, isUnauthorized } from "./credentials-check.js";
 import { retryDelay } from "./retry-delay.js";
-import { asError, isOpen, PROBE_METHOD, Session } from "./session.js";
+import { asError, isOpen, probe, Session } from "./session.js";
 import { hasPendingCalls } from "./signalr-internals.js";
+import { SilenceWatch } from "./silence-watch.js";
 
 // The backoff resets after a connection has lasted this long, so a server that closes every connection causes no tight loop. With a longer
 // time, a quick rolling restart would keep clients away for longer than the leave grace.
@@ -16,7 +17,7 @@ const STABLE_AFTER_MS = 1000;
 // A busy server can take seconds to reject a connection.
 const REJECTION_MS_MAX = 15_000;
 
-// SignalR needs 30 seconds to detect a dead connection. Our check gets more time if it may have to wait behind earlier calls.
+// A requested check is quicker than `SilenceWatch`. It gets more time if it may have to wait behind earlier calls.
 const CHECK_TIMEOUT_MS = 4000;
 const BUSY_CHECK_TIMEOUT_MS = 10_000;
 const STOP_TIMEOUT_MS = 2000;
@@ -40,6 +41,9 @@ export interface ConnectionObserver {
   askedToMove(): void;
   sessionStarted(session: Session): void;
   sessionEnded(): void;
+
+  /** Whether the client is waiting for a list or a view, which can be one large message. */
+  isDownloading(): boolean;
 
   /** The server is closing the connection for a newer login. Reconnecting would end that login in turn. */
   replaced(error: RefusedError): void;
@@ -248,10 +252,8 @@ export class Connection {
     return hub.start();
   }
 
-  /** Calls a method that no hub has, so the server's rejection proves that the connection is alive. */
   #responds(hub: HubConnection, timeoutMs: number): Promise<boolean | undefined> {
-    const isAnswered = hub.invoke(PROBE_METHOD).then(() => true, error => RefusedError.isAnswer(error, PROBE_METHOD));
-    return withDeadline(timeoutMs, this.phase, isAnswered);
+    return withDeadline(timeoutMs, this.phase, probe(hub));
   }
 
   /** Disconnects on leaving the page. Reconnects or checks when it or the network is back. An arrow function, so it can be removed. */
@@ -297,6 +299,7 @@ export class Connection {
     this.#endPhase();
     this.#closing = {};
     const session = (this.session = new Session(hub, this.#buildHub === undefined, this.phase, cause => this.drop(cause)));
+    new SilenceWatch(session, { isDownloading: () => this.#observer.isDownloading(), drop: cause => this.drop(cause) }).start();
 
     // A server that does not limit logins reports no place. Forget the old one, or the client could later replace itself.
     session.onJoined = () => (this.#identity.place = hub === this.#loginHub ? this.#identity.place : undefined);

@@ -11,7 +11,11 @@ const CALL_BYTES_MAX = 32_000;
 const REPLY_TIMEOUT_MS = 35_000;
 
 // No hub has this method. SignalR rejects it as soon as none of the earlier calls is waiting for its turn.
-export const PROBE_METHOD = "presence.probe";
+const PROBE_METHOD = "presence.probe";
+
+/** Resolves with true when the server has responded, or with false when the connection has failed. It has no timeout. */
+export const probe = (hub: HubConnection): Promise<boolean> =>
+  hub.invoke(PROBE_METHOD).then(() => true, error => RefusedError.isAnswer(error, PROBE_METHOD));
 
 // SignalR rejects with strings too.
 export const asError = (error: unknown): Error => (error instanceof Error ? error : new Error(String(error)));
@@ -57,6 +61,10 @@ export class Session {
       // Replies that have already arrived settle their calls first.
       queueMicrotask(() => this.#pending.forEach(reject => reject(new Error("The connection has ended."))));
     });
+  }
+
+  get pendingCalls(): number {
+    return this.#pending.size;
   }
 
   get isIdle(): boolean {
@@ -133,6 +141,6 @@ export class Session {
     const resume = () => afterHalf(() => this.#drop(new Error(message)));
 
     // The probe pauses the timeout while our call waits behind one of the application, which a reconnect would cancel.
-    afterHalf(this.isShared ? () => void this.hub.invoke(PROBE_METHOD).then(resume, resume) : resume);
+    afterHalf(this.isShared ? () => void probe(this.hub).then(resume) : resume);
   }
 }

@@ -7,6 +7,7 @@ import type { AbortableTokenCallback } from "../common/types.js";
 import { failedSockets } from "./credentials-check.js";
 import { isOpen } from "./session.js";
 import { guardSocket, type SocketGuard } from "./socket-guard.js";
+import { observeSocket } from "./socket-traffic.js";
 
 // SignalR supports the WebSocket option, but omits it from its types.
 type Options = IHttpConnectionOptions & { WebSocket?: typeof WebSocket };
@@ -61,9 +62,14 @@ export function interceptWaits(
     getSignal,
     isHandshakeNext: () => !isOpen(hub),
     attempted: failed => void failedSockets.set(hub, failed),
+    created: socket => observeSocket(hub, socket),
   });
 }
 
-/** Whether any call, including the application's own, has no reply yet. SignalR keeps their callbacks in an object, by number. */
-export const hasPendingCalls = (hub: HubConnection): boolean =>
-  Object.values(hub).some(field => field?.constructor === Object && Object.keys(field).some(id => /^\d+$/.test(id)));
+/** Counts the calls that have no reply yet, including the application's own. SignalR keeps their callbacks in an object, by number. */
+export function countPendingCalls(hub: HubConnection): number {
+  const plainObjects = Object.values(hub).filter(field => field?.constructor === Object);
+  return plainObjects.flatMap(Object.keys).filter(id => /^\d+$/.test(id)).length;
+}
+
+export const hasPendingCalls = (hub: HubConnection): boolean => countPendingCalls(hub) > 0;

@@ -2,6 +2,7 @@ import type { Log } from "../common/log.js";
 import { failedSockets } from "./credentials-check.js";
 import { loadSignalR } from "./load-signalr.js";
 import { interceptWaits, socketOption } from "./signalr-internals.js";
+import { observeSocket } from "./socket-traffic.js";
 
 /**
  * Builds a connection that skips negotiation, so that it needs no sticky sessions. SignalR cannot time out or cancel a WebSocket that is
@@ -10,7 +11,12 @@ import { interceptWaits, socketOption } from "./signalr-internals.js";
  */
 export async function buildHub(url: string, log: Log, getSignal: () => AbortSignal, accessTokenFactory?: () => Promise<string>) {
   const { HubConnectionBuilder, HttpTransportType, LogLevel } = await loadSignalR();
-  const socket = socketOption({ getSignal, isHandshakeNext: () => true, attempted: failed => void failedSockets.set(hub, failed) });
+  const socket = socketOption({
+    getSignal,
+    isHandshakeNext: () => true,
+    attempted: failed => void failedSockets.set(hub, failed),
+    created: each => observeSocket(hub, each),
+  });
   const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets, ...(accessTokenFactory && { accessTokenFactory }) };
 
   // The client logs failures itself. SignalR would also log every rejected attempt to switch nodes, and the URL with its token.

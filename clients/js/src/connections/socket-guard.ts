@@ -17,10 +17,13 @@ export interface SocketGuard {
 
   /** Receives the request of a socket that has failed by itself before it opened, and otherwise undefined. */
   attempted?(failed: SocketRequest | undefined): void;
+
+  /** Receives each new socket before it opens, once SignalR has set its handlers. */
+  created?(socket: WebSocket): void;
 }
 
 /** Returns a WebSocket class whose sockets close if they do not open in time. */
-export const guardSocket = (Socket: typeof WebSocket, { getSignal, isHandshakeNext, attempted }: SocketGuard): typeof WebSocket =>
+export const guardSocket = (Socket: typeof WebSocket, { getSignal, isHandshakeNext, attempted, created }: SocketGuard): typeof WebSocket =>
   new Proxy(Socket, {
     construct(_, args: ConstructorParameters<typeof WebSocket>) {
       const socket = new Socket(...args);
@@ -42,6 +45,7 @@ export const guardSocket = (Socket: typeof WebSocket, { getSignal, isHandshakeNe
       // SignalR sets its handlers when this returns. In Node.js, that removes earlier listeners.
       void Promise.resolve().then(() => {
         socket.addEventListener?.("error", () => attempted?.(pending));
+        created?.(socket);
         afterAttempt(socket, () => {
           pending = undefined;
           cancel();

@@ -1,5 +1,5 @@
 import { RefusedError } from "../common/refused-error.js";
-import { PROBE_METHOD, type Session } from "../connections/session.js";
+import { probe, type Session } from "../connections/session.js";
 import { ListTooLargeError } from "./list-too-large-error.js";
 
 const OVERDUE_AFTER_MS = 3000;
@@ -31,6 +31,10 @@ export class ListDownloads {
   // By topic, in the order of the calls.
   readonly #pending = new Map<string, Download>();
   readonly #losses = new Map<string, { count: number; retryAt: number }>();
+
+  get isAnyPending(): boolean {
+    return this.#pending.size > 0;
+  }
 
   /** Makes a call after which the server sends the topic's list, unless that list is paused after lost connections. */
   async request<T>(topic: string, session: Session, call: () => Promise<T>): Promise<T> {
@@ -97,8 +101,8 @@ export class ListDownloads {
 
   /** A slow authorizer or a busy node holds the list back, and a derived hub may send none. A reply shows that no list is blocking yet. */
   #probeLater(topic: string, download: Download, session: Session): void {
-    const onReply = (error: unknown) => {
-      if (this.#pending.get(topic) !== download || !RefusedError.isAnswer(error, PROBE_METHOD)) {
+    const onReply = (hasResponded: boolean) => {
+      if (this.#pending.get(topic) !== download || !hasResponded) {
         return;
       }
 
@@ -109,7 +113,7 @@ export class ListDownloads {
         this.forget(topic);
       }
     };
-    download.probeTimer = setTimeout(() => void session.hub.invoke(PROBE_METHOD).catch(onReply), OVERDUE_AFTER_MS);
+    download.probeTimer = setTimeout(() => void probe(session.hub).then(onReply), OVERDUE_AFTER_MS);
   }
 
   #stopWaiting(topic: string): void {

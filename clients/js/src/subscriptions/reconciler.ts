@@ -84,6 +84,11 @@ export class Reconciler implements RetryContext {
     return this.#inFlight.size === 0;
   }
 
+  /** Whether a list or the first frame of a view may be on its way. Either can arrive before the reply to its call. */
+  get isDownloading(): boolean {
+    return this.lists.isAnyPending || [...this.#inFlight.values()].some(step => step.kind === "add");
+  }
+
   get isRestoring(): boolean {
     return this.moveStage === "restoring" && this.session !== undefined;
   }
