@@ -4,13 +4,13 @@ namespace PresenceTracker.Host.Http;
 /// Sends the server's own requests, and replaces its connections after a failed one. The name may have moved to another address, while
 /// the previous server still answers on the open connections. Thread-safe.
 /// </summary>
-internal sealed class ReconnectingHandler : HttpMessageHandler
+internal sealed class ReconnectingHandler(TimeSpan connectTimeout) : HttpMessageHandler
 {
     // So that a name is also resolved again while requests succeed.
     private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(5);
 
     private readonly Lock _gate = new();
-    private ConnectionPool _current = new();
+    private ConnectionPool _current = new(connectTimeout);
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
@@ -47,7 +47,7 @@ internal sealed class ReconnectingHandler : HttpMessageHandler
         lock (_gate)
         {
             if (hasFailed && pool == _current)
-                _current = new();
+                _current = new(connectTimeout);
 
             // This closes only idle connections, so the body of the response can still be read.
             if (--pool.Requests == 0 && pool != _current)
@@ -56,8 +56,15 @@ internal sealed class ReconnectingHandler : HttpMessageHandler
     }
 
     // A redirect could send events anywhere, or fetch keys from anywhere.
-    private sealed class ConnectionPool()
-        : HttpMessageInvoker(new SocketsHttpHandler { PooledConnectionLifetime = ConnectionLifetime, AllowAutoRedirect = false })
+    private sealed class ConnectionPool(TimeSpan connectTimeout)
+        : HttpMessageInvoker(
+            new SocketsHttpHandler
+            {
+                ConnectTimeout = connectTimeout,
+                PooledConnectionLifetime = ConnectionLifetime,
+                AllowAutoRedirect = false,
+            }
+        )
     {
         public int Requests { get; set; }
     }

@@ -16,7 +16,11 @@ internal sealed class PublicKeys : BackgroundService
 
     public PublicKeys(TokenSettings settings, TimeProvider time, ILogger<IssuerKeys> logger)
     {
-        _http = new HttpClient(new ReconnectingHandler()) { MaxResponseContentBufferSize = DocumentBytesMax, Timeout = FetchTimeout };
+        _http = new HttpClient(new ReconnectingHandler(FetchTimeout))
+        {
+            MaxResponseContentBufferSize = DocumentBytesMax,
+            Timeout = FetchTimeout,
+        };
 
         // Web application firewalls block requests without a User-Agent header.
         _http.DefaultRequestHeaders.UserAgent.Add(new ProductInfoHeaderValue(HostProgram.Name, HostProgram.Version));

@@ -19,15 +19,18 @@ namespace PresenceTracker.Host.Webhooks;
 /// Posts events to a receiver, with the signatures and the retry rules of Standard Webhooks (standardwebhooks.com). Thread-safe.
 /// </summary>
 /// <remarks>
-/// If the receiver fails to process a batch, one of its events may be the cause. Each is then posted alone, and retried like a handler's
-/// event, so that it delays only its own key. Any other failure concerns the endpoint, and the batch is retried as a whole.
+/// If the receiver fails to process a batch, or takes too long, one of its events may be the cause. Each is then posted alone, and retried
+/// like a handler's event, so that it delays only its own key. Any other failure concerns the endpoint, and the batch is retried whole.
 /// </remarks>
 internal sealed partial class WebhookSender : IEventReceiver, IDisposable
 {
     /// <summary>The name under which the nodes register as reporters, and that the log shows.</summary>
     public const string Name = "webhooks";
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(15);
+
+    // Shorter than the response timeout, which distinguishes an unreachable receiver from one that hangs on an event.
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
     // Longer than a backoff plus the timeout. If no attempt has failed for this long, nothing is being retried.
     private static readonly TimeSpan FailureLifetime = TimeSpan.FromSeconds(30);
@@ -50,6 +53,9 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
     private long _failingUntilTicks;
     private long _deliveredCount;
 
+    // A batch that times out holds up its shard meanwhile, so no batch is sent for a while after one.
+    private long _postsAloneUntilTicks;
+
     // Retry-After and 410 are about the endpoint, so they apply to the batches of all shards.
     private long _pausedUntilTicks;
     private readonly TaskCompletionSource _gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -69,7 +75,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
         _url = new UriBuilder(url) { UserName = "", Password = "" }.Uri;
         (_origin, _secrets, _clock, _logger) = (_url.GetLeftPart(UriPartial.Authority), secrets, clock, logger);
 
-        _http = new HttpClient(transport ?? new ReconnectingHandler()) { Timeout = Timeout };
+        _http = new HttpClient(transport ?? new ReconnectingHandler(ConnectTimeout)) { Timeout = Timeout.InfiniteTimeSpan };
         _http.DefaultRequestHeaders.UserAgent.Add(new ProductInfoHeaderValue(HostProgram.Name, HostProgram.Version));
         if (url.UserInfo.Length > 0)
         {
@@ -126,7 +132,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
     /// <param name="isRetry">Whether the caller is making up for events that were dropped earlier. There is then only one attempt.</param>
     public async Task<BatchResult> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken)
     {
-        var indexesByIsAlone = Enumerable.Range(0, events.Count).ToLookup(index => !isRetry && _singleEvents.IsPending(events[index]));
+        var indexesByIsAlone = Enumerable.Range(0, events.Count).ToLookup(index => !isRetry && MustPostAlone(events[index]));
         List<int> together = [.. indexesByIsAlone[false]];
         List<int> alone = [.. indexesByIsAlone[true]];
         List<int> dropped = [];
@@ -170,9 +176,15 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
         _meter.Dispose();
     }
 
-    // Frameworks return these for an exception of the application's code, and for a body that fails its validation.
+    // These stand for an exception of the application's code, a body that fails its validation, and code that hangs.
     private static bool MayBeCausedByEvent(HttpStatusCode? status) =>
-        status is HttpStatusCode.InternalServerError or HttpStatusCode.BadRequest or HttpStatusCode.UnprocessableEntity;
+        status
+            is HttpStatusCode.InternalServerError
+                or HttpStatusCode.BadRequest
+                or HttpStatusCode.UnprocessableEntity
+                or HttpStatusCode.GatewayTimeout;
+
+    private bool MustPostAlone(HandlerEvent next) => Now.Ticks < Volatile.Read(ref _postsAloneUntilTicks) || _singleEvents.IsPending(next);
 
     /// <returns>The outcome of each event.</returns>
     private async Task<List<Outcome>> PostBatchAsync(List<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken)
@@ -220,6 +232,8 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             OnFailed(status);
             if (status == HttpStatusCode.Gone || isRetry)
                 break;
+            if (canPostAlone && status == HttpStatusCode.GatewayTimeout)
+                Volatile.Write(ref _postsAloneUntilTicks, (Now + FailureLifetime).Ticks);
             if (canPostAlone && MayBeCausedByEvent(status))
                 return Outcome.Unprocessed;
 
@@ -283,7 +297,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
         return !Gone.IsCompleted;
     }
 
-    /// <returns>The error, or null on success; and the status, if the receiver answered.</returns>
+    /// <returns>The error, or null on success; and the status, which is 504 for a timeout and null without a connection.</returns>
     private async Task<(string? Error, HttpStatusCode? Status)> TryPostAsync(string id, byte[] body, CancellationToken cancellationToken)
     {
         var timestamp = _clock.GetUtcNow().ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
@@ -294,9 +308,11 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
         byte[] signed = [.. Encoding.ASCII.GetBytes($"{id}.{timestamp}."), .. body];
         var signatures = _secrets().Select(secret => $"v1,{Convert.ToBase64String(HMACSHA256.HashData(secret, signed))}");
         request.Headers.Add("webhook-signature", string.Join(' ', signatures));
+        using var timeout = new CancellationTokenSource(ResponseTimeout, _clock);
+        using var timeoutOrStop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
+            using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, timeoutOrStop.Token);
             if (response.IsSuccessStatusCode)
                 return (null, response.StatusCode);
 
@@ -310,7 +326,9 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return ($"The receiver did not answer within {Timeout.TotalSeconds} s.", null);
+            if (timeout.IsCancellationRequested)
+                return ($"The receiver did not answer within {ResponseTimeout.TotalSeconds} s.", HttpStatusCode.GatewayTimeout);
+            return ($"Failed to connect within {ConnectTimeout.TotalSeconds} s.", null);
         }
     }
 

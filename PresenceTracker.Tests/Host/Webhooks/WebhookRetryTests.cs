@@ -24,6 +24,7 @@ public sealed class WebhookRetryTests : VirtualNodesTest, IDisposable
     [Theory]
     [InlineData(HttpStatusCode.InternalServerError)]
     [InlineData(HttpStatusCode.UnprocessableEntity)]
+    [InlineData(HttpStatusCode.GatewayTimeout)]
     public async Task A_thousand_failing_keys_delay_no_other_key_by_more_than_a_second(HttpStatusCode status)
     {
         var tracker = await StartAsync();
@@ -41,6 +42,26 @@ public sealed class WebhookRetryTests : VirtualNodesTest, IDisposable
         _receiver.Fails = _ => false;
         await Time.AdvanceAsync(Seconds(12));
         Assert.Equal(1_005, _receiver.Accepted.Count);
+    }
+
+    [Fact]
+    public async Task A_thousand_keys_on_which_the_receiver_hangs_delay_no_other_key_once_the_first_batch_has_timed_out()
+    {
+        var tracker = await StartAsync();
+        (_receiver.Status, _receiver.Fails) = (null, change => change.StartsWith("bad", StringComparison.Ordinal));
+        var keys = Enumerable.Range(0, 1_000).Select(n => $"bad{n}").Prepend("first").Append("last");
+        await tracker.TrackManyAsync([.. keys.Select(key => new TrackRequest(Room, key, Tab, Meta.Empty))]);
+
+        await Time.AdvanceAsync(Seconds(16));
+        for (var second = 1; second <= 40; second++)
+        {
+            await tracker.TrackAsync(Room, $"user{second}", Tab);
+            await Time.AdvanceAsync(Seconds(1));
+            Assert.Equal(2 + second, _receiver.Accepted.Count);
+        }
+
+        _receiver.Fails = _ => false;
+        await Time.UntilAsync(() => _receiver.Accepted.Count == 1_042);
     }
 
     [Fact]
@@ -108,7 +129,8 @@ public sealed class WebhookRetryTests : VirtualNodesTest, IDisposable
     {
         private int _failures;
 
-        public HttpStatusCode Status { get; set; } = HttpStatusCode.InternalServerError;
+        /// <summary>The response to a failure, or null to send none.</summary>
+        public HttpStatusCode? Status { get; set; } = HttpStatusCode.InternalServerError;
 
         public Func<string, bool> Fails { get; set; } = _ => false;
 
@@ -126,7 +148,9 @@ public sealed class WebhookRetryTests : VirtualNodesTest, IDisposable
             if (changes.Any(Fails))
             {
                 Interlocked.Increment(ref _failures);
-                return new HttpResponseMessage(Status);
+                if (Status is null)
+                    await Task.Delay(Timeout.Infinite, cancellationToken);
+                return new HttpResponseMessage(Status!.Value);
             }
 
             changes.ForEach(Accepted.Enqueue);
