@@ -9,7 +9,7 @@ namespace PresenceTracker.Redis;
 /// </summary>
 internal static class RedisThreads
 {
-    // The public switch of version 3 would change the application's connections too.
+    // The public switch of versions 3 and 4 would change the application's connections too.
     public const string FeatureFlag = "DedicatedThreads";
 
     private static readonly PropertyInfo? WriteMode = typeof(ConfigurationOptions).GetProperty(
@@ -22,7 +22,7 @@ internal static class RedisThreads
 
     public static void Dedicate(ConfigurationOptions options)
     {
-        // Version 3 ignores this property.
+        // Only version 2 uses this property.
         options.SocketManager = SocketManager.Shared;
         if (SyncMode is not null)
             WriteMode!.SetValue(options, SyncMode);

@@ -25,12 +25,12 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
   database:
-    image: postgres:17-alpine
+    image: postgres:18-alpine
     restart: unless-stopped
     # It has no network, so only the containers that mount its socket can connect.
     network_mode: none
     environment: { POSTGRES_USER: presence, POSTGRES_HOST_AUTH_METHOD: trust }
-    volumes: ["database:/var/lib/postgresql/data", "database-socket:/var/run/postgresql"]
+    volumes: ["database:/var/lib/postgresql", "database-socket:/var/run/postgresql"]
     healthcheck: { test: [CMD, pg_isready, -h, 127.0.0.1, -U, presence], interval: 2s, retries: 30 }
   proxy:
     image: nginx:1.30-alpine

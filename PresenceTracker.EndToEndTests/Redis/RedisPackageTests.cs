@@ -7,7 +7,7 @@ namespace PresenceTracker.EndToEndTests.Redis;
 [Collection(UserProgramCollection.Name)]
 public sealed class RedisPackageTests(PackageFolder packages) : WebServerTest
 {
-    private const string NewestLibrary = "3.6.0";
+    private const string NewestLibrary = "4.0.39";
     private const string SetFeatureFlag = """ConnectionMultiplexer.SetFeatureFlag("DedicatedThreads", true)""";
 
     private const string BorrowConnection = """
