@@ -124,7 +124,7 @@ public sealed class CookieOriginPageTests(Chromium chromium) : IClassFixture<Chr
     }
 
     [BrowserFact]
-    public async Task An_authentication_refresh_of_an_idle_page_keeps_nobody_signed_in()
+    public async Task An_authentication_refresh_of_an_idle_page_does_not_extend_the_sign_in()
     {
         await using var app = await SignInApp.StartAsync(SignInSetup.None, "http://127.0.0.1:0", map: web =>
             web.MapPresenceHub("/live", options => options.EnableAuthenticationRefresh = true).RequireAuthorization()

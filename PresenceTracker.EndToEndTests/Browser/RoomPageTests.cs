@@ -96,7 +96,7 @@ public sealed class RoomPageTests(Chromium chromium) : HostPageTest(chromium)
     }
 
     [BrowserFact]
-    public async Task The_ticket_says_how_a_removed_user_joins_again()
+    public async Task The_ticket_page_shows_a_removed_user_how_to_rejoin()
     {
         await StartAsync();
         var page = await OpenAsync("/ticket.html?name=ann");
