@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Library.Configuration;
@@ -69,18 +70,29 @@ public sealed class ListenAddressTests(StallFreeClock clock) : IClassFixture<Sta
         await using var seed = await PresenceNode.StartAsync(new PresenceTrackerOptions { NodePort = 0, LoggerFactory = loggers }).InTime();
         var name = seed.Tracker.Self.Address.Replace("127.0.0.1", "localhost", StringComparison.Ordinal);
 
+        // On a real clock, a stall could let the node try the IP address before the seed has dropped a message to the name.
+        var time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
         await using var node = PresenceNode.Start(
             new PresenceTrackerOptions
             {
                 NodePort = 0,
                 Seeds = { name },
                 LoggerFactory = loggers,
+                SystemClock = time,
             }
         );
 
         await Expect.UntilAsync(
-            () => seed.Tracker.Nodes.Count == 2 && log.Entries.Any(entry => entry.Text.Contains(name, StringComparison.Ordinal)),
-            "the node to join after it tried the name"
+            () => log.Entries.Any(entry => entry.Text.Contains(name, StringComparison.Ordinal)),
+            "the node to try the name"
+        );
+        await Expect.UntilAsync(
+            () =>
+            {
+                time.Advance(TimeSpan.FromMilliseconds(20));
+                return seed.Tracker.Nodes.Count == 2;
+            },
+            "the node to join"
         );
         Assert.DoesNotContain(log.Entries, entry => entry.Level >= LogLevel.Error);
     }
