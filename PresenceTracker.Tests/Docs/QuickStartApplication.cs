@@ -20,6 +20,7 @@ internal sealed class QuickStartApplication : IAsyncDisposable
         Builder.Host.UseDefaultServiceProvider(container => container.ValidateOnBuild = container.ValidateScopes = true);
         Builder.WebHost.UseTestServer();
         Builder.Logging.ClearProviders();
+        ReflectedHubCalls.AddTo(Builder.Services);
         Builder.Configuration["PresenceApiKey"] = "secret";
         Builder.Configuration["ConnectionStrings:redis"] = Builder.Configuration["REDIS_URL"] = "rediss://cache.invalid";
         Builder.Services.AddRouting().AddSignalR().AddPresence();

@@ -219,6 +219,7 @@ public sealed class OverloadTests : VirtualNodesTest
         var node = await StartAsync();
         await node.PutAsync(Room, "ann");
         var builder = WebApplication.CreateSlimBuilder(["--urls", "http://127.0.0.1:0"]);
+        ReflectedHubCalls.AddTo(builder.Services);
         builder.Logging.ClearProviders();
         builder.Services.AddSingleton(node.Node).AddSingleton(node.Tracker).AddSignalR().AddPresence();
         var app = DisposeAfterTest(builder.Build());

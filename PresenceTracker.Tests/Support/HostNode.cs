@@ -30,6 +30,7 @@ internal sealed class HostNode : WebServer
         var app = HostApplication.Build(["--urls", "http://127.0.0.1:0", "--node-port", "0", .. store, .. arguments], services =>
         {
             IgnoreOtherNodes(services, isStarting);
+            ReflectedHubCalls.AddTo(services);
             services.Configure<PresenceTrackerOptions>(options => options.ForwardingTimeout = Expect.WaitTimeout);
             replaceServices?.Invoke(services);
         });

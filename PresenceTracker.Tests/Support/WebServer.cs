@@ -94,6 +94,7 @@ internal abstract class WebServer : IAsyncDisposable
                 .WebHost.UseUrls(url)
                 .ConfigureKestrel(kestrel => kestrel.ConfigureEndpointDefaults(SmallBufferConnection.LimitSendBuffers));
         builder.Logging.ClearProviders();
+        ReflectedHubCalls.AddTo(builder.Services);
 
         // Otherwise each test that stops one of several nodes would wait for a drain.
         builder.Services.Configure<PresenceHubOptions>(options => options.DrainTimeout = TimeSpan.Zero);

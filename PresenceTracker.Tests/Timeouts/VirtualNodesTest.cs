@@ -2,12 +2,13 @@ namespace PresenceTracker.Tests.Timeouts;
 
 /// <summary>
 /// A base for tests of complete nodes and web servers with default settings, in memory and on <see cref="VirtualTime"/>. These tests run
-/// alone, because the clock waits for the whole thread pool to be idle.
+/// alone, because the clock waits for the whole thread pool to be idle. <c>Suites/Default.targets</c> gives them their own process.
 /// </summary>
 /// <remarks>
 /// A test must not block a pool thread or wait for I/O. Nodes still make random choices, so assert only bounds that hold for every choice.
 /// </remarks>
 [Collection(VirtualNodesCollection.Name)]
+[Trait("Clock", "Virtual")]
 public abstract class VirtualNodesTest : IAsyncLifetime
 {
     private protected const string Room = "room:1";

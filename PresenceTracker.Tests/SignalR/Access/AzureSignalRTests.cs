@@ -167,6 +167,7 @@ public sealed class AzureSignalRTests : WebServerTest
     )
     {
         var builder = WebApplication.CreateSlimBuilder();
+        ReflectedHubCalls.AddTo(builder.Services);
         builder.Logging.ClearProviders();
         TestTokens.AddTo(builder.Services.AddSingleton<TimeProvider>(_time).Configure<PresenceApiOptions>(api => api.ApiKey = "secret"));
         builder

@@ -36,6 +36,7 @@ public sealed class CustomHubTests()
     {
         // The Development environment validates all service registrations in Build.
         var builder = WebApplication.CreateSlimBuilder(new WebApplicationOptions { EnvironmentName = Environments.Development });
+        ReflectedHubCalls.AddTo(builder.Services);
         builder.Services.AddSignalR().AddPresence();
 
         await using var app = builder.Build();
@@ -48,6 +49,7 @@ public sealed class CustomHubTests()
     {
         await using var seed = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0 });
         var builder = WebApplication.CreateSlimBuilder();
+        ReflectedHubCalls.AddTo(builder.Services);
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Services.AddSignalR().AddPresence();
         builder.Services.AddPresenceTracker(options =>
@@ -72,6 +74,7 @@ public sealed class CustomHubTests()
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
         var builder = WebApplication.CreateSlimBuilder();
+        ReflectedHubCalls.AddTo(builder.Services);
         builder.Services.AddPresenceTracker(options => options.NodePort = ((IPEndPoint)taken.LocalEndpoint).Port);
         builder.Services.AddSignalR().AddPresence();
         await using var app = builder.Build();
