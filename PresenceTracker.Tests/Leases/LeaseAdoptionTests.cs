@@ -251,6 +251,119 @@ public sealed class LeaseAdoptionTests : LeaseClusterTest
         Assert.DoesNotContain(onHolder, change => change.Presence.Key is "kept" or "ended here" or "expired");
     }
 
+    // At another address, the node starts before the crash is detected. At the same one, it starts before the adoption.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_node_that_replaces_a_crashed_holder_has_its_leases_when_it_is_ready(bool hasSameAddress)
+    {
+        var (_, _, holder) = await StartAsync();
+        var hidden = new TrackRequest(Room, "ann", LongLease, Metas.From(new { level = 3 })) { IsInvisible = true };
+        await Time.RunAsync(holder.TrackManyAsync([hidden]));
+        await Time.AdvanceAsync(Seconds(1));
+
+        await CrashAsync(holder);
+        var replacement = JoinNode(hasSameAddress ? PortOf(holder) : "");
+        await Time.RunAsync(replacement.Ready);
+        var renewed = await ResultAsync(replacement.TrackAsync(Room, "ann", LongLease));
+
+        Assert.Equal(TrackStatus.AlreadyTracked, renewed.Status);
+        Assert.All(Nodes, node => Assert.False(node.IsOnline("ann")));
+        Assert.All(Nodes, node => Assert.Equal("""{"level":3}""", $"{Assert.Single(node.ListInvisible(Room)).Meta}"));
+    }
+
+    [Fact]
+    public async Task An_end_that_only_the_backup_has_outlives_an_immediate_restart_of_the_holder()
+    {
+        var (a, b, holder) = await StartAsync(SlowPushes);
+        await Time.RunAsync(holder.TrackAsync(Room, "ann", LongLease));
+        await Time.AdvanceAsync(Seconds(3));
+        await Time.RunAsync(holder.TrackAsync(Room, "opens-the-window", Owner.Connection("c0")));
+        InMemoryTransport.Of(a).Partition(InMemoryTransport.Of(b));
+
+        await WithinAsync(AtOnce, holder.UntrackAsync(Room, "ann", LongLease));
+        await CrashAsync(holder);
+        JoinNode(SlowPushes + PortOf(holder));
+        await Time.AdvanceAsync(Seconds(5));
+        InMemoryTransport.Of(a).Heal(InMemoryTransport.Of(b));
+        await Time.AdvanceAsync(Seconds(10));
+
+        Assert.All(Nodes, node => Assert.False(node.IsOnline("ann")));
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public async Task An_end_during_a_partition_outlives_its_holder(bool endsOwner, bool isRenewedAtAdopter)
+    {
+        var (a, adopter, holder) = await StartAsync();
+        await Time.RunAsync(holder.TrackAsync(Room, "ann", LongLease));
+        await Time.AdvanceAsync(Seconds(1));
+        var isolated = InMemoryTransport.Of(adopter);
+        isolated.Partition(InMemoryTransport.Of(a));
+        isolated.Partition(InMemoryTransport.Of(holder));
+        await Time.UntilAsync(() => adopter.List(Room).Single().Node == adopter.Self);
+        if (isRenewedAtAdopter)
+            await Time.RunAsync(adopter.TrackAsync(Room, "ann", LongLease));
+        await Time.AdvanceAsync(Seconds(10));
+
+        Task ended = endsOwner ? holder.UntrackAsync(LongLease) : holder.UntrackAsync(Room, "ann", LongLease);
+        await Time.RunAsync(ended);
+        await Time.RunAsync(holder.LeaveAsync());
+        Nodes.Remove(holder);
+        var onA = await RecordAsync(a);
+        isolated.Heal(InMemoryTransport.Of(a));
+        await Time.UntilAsync(AreAllUp);
+        await Time.AdvanceAsync(Seconds(5));
+
+        Assert.All(Nodes, node => Assert.False(node.IsOnline("ann")));
+        Assert.Empty(onA);
+    }
+
+    [Fact]
+    public async Task A_repeated_change_waits_for_the_backup_but_a_renewal_of_another_lease_does_not()
+    {
+        var (a, b, holder) = await StartAsync("\npresence.membership.protocol-period = 60s\n");
+        await Time.RunAsync(Task.WhenAll(holder.TrackAsync(Room, "ann", LongLease), holder.TrackAsync(Room, "bob", LongLease)));
+        var isolated = InMemoryTransport.Of(holder);
+        InMemoryTransport[] others = [InMemoryTransport.Of(a), InMemoryTransport.Of(b)];
+        Array.ForEach(others, isolated.Partition);
+
+        var first = holder.TrackInvisibleAsync(Room, "ann", LongLease);
+        await Time.AdvanceAsync(Seconds(0.1));
+        var repeated = holder.TrackInvisibleAsync(Room, "ann", LongLease);
+        await WithinAsync(TimeSpan.Zero, holder.TrackAsync(Room, "bob", LongLease));
+        await Time.AdvanceAsync(Seconds(0.1));
+        Assert.False(repeated.IsCompleted);
+
+        Array.ForEach(others, isolated.Heal);
+        await WithinAsync(AtOnce, Task.WhenAll(first, repeated));
+        await WithinAsync(TimeSpan.Zero, holder.TrackInvisibleAsync(Room, "ann", LongLease));
+    }
+
+    [Fact]
+    public async Task A_renewal_before_the_crash_is_detected_keeps_the_ref_unless_it_changes_the_meta()
+    {
+        var (a, b, holder) = await StartAsync();
+        var tracked = await ResultAsync(holder.TrackAsync(Room, "renewed", LongLease));
+        await Time.RunAsync(holder.TrackAsync(Room, "updated", LongLease));
+        await Time.AdvanceAsync(Seconds(1));
+        var (onA, onB) = (await RecordAsync(a), await RecordAsync(b));
+
+        await CrashAsync(holder);
+        var renewed = a.TrackAsync(Room, "renewed", LongLease);
+        await Time.RunAsync(Task.WhenAll(renewed, a.TrackOrUpdateAsync(Room, "updated", LongLease, new { n = 1 })));
+        await Time.AdvanceAsync(Seconds(30));
+
+        (string, PresenceEventKind)[] expected = [("updated", PresenceEventKind.Joined), ("updated", PresenceEventKind.Left)];
+        Assert.All([onA, onB], events => Assert.Equal(expected, events.Select(change => (change.Presence.Key, change.Kind))));
+        Assert.Equal(tracked.Ref, (await renewed).Ref);
+        Assert.All(Nodes, node => Assert.Equal(a.Self, Assert.Single(node.GetByKey("renewed")).Node));
+    }
+
+    private static string PortOf(Tracker node) => $"\nakka.remote.memory.port = {node.Self.Address.Split(':')[^1]}\n";
+
     private static List<string> Describe(Tracker node) =>
         [
             .. node.List(Room)
@@ -258,6 +371,20 @@ public sealed class LeaseAdoptionTests : LeaseClusterTest
                 .Select(one => $"{one.Key} {one.Ref} {one.Meta} {one.IsInvisible} {one.SinceUnixSeconds}")
                 .Order(),
         ];
+
+    /// <summary>Unlike a kill, this takes no virtual time, so the peers have not detected it yet.</summary>
+    private Task CrashAsync(Tracker node)
+    {
+        Nodes.Remove(node);
+        return InMemoryTransport.Of(node).Shutdown();
+    }
+
+    private Tracker JoinNode(string hocon)
+    {
+        var node = StartNode(options => Nodes.ForEach(seed => options.Seeds.Add(seed.Self.Address)), hocon).Tracker;
+        Nodes.Add(node);
+        return node;
+    }
 
     private async Task<ConcurrentQueue<PresenceEvent>> RecordAsync(Tracker node)
     {

@@ -275,13 +275,46 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void Sync_waits_at_most_2_s_for_the_replica_of_an_unknown_node()
+    public void Sync_waits_2_s_for_the_replica_of_an_unknown_node_that_no_later_digest_names()
     {
         var core = Joiner(seeds: 1, B);
         ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(D), 10));
 
         Assert.Empty(core.Advance(1.99 * Second).SyncedEffects());
         Assert.Equal([SyncedNotAlone], core.Advance(0.01 * Second).SyncedEffects());
+    }
+
+    /// <summary>The unknown node has crashed, and B adopts its leases after detecting that.</summary>
+    [Fact]
+    public void Sync_waits_while_digests_name_an_unknown_node_and_then_for_the_changes_made_meanwhile()
+    {
+        var core = Joiner(seeds: 1, B);
+        core.AddReplica(Replica(B), context: 5);
+        for (var second = 0; second < 12; second++)
+        {
+            ReceiveDigest(core, B, isSynced: true, new(Replica(B), 5), new(Replica(D), 10));
+            Assert.Empty(core.Advance(Second).SyncedEffects());
+        }
+
+        ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 15));
+
+        Assert.Empty(core.Advance(5 * Second).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(B), 15).SyncedEffects());
+    }
+
+    [Fact]
+    public void Sync_waits_30_s_for_an_unknown_node_that_the_peers_still_reach()
+    {
+        var core = Joiner(seeds: 1, B);
+        List<int> syncedAt = [];
+        for (var second = 1; second <= 40; second++)
+        {
+            ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(D), 10));
+            if (core.Advance(Second).SyncedEffects().Any())
+                syncedAt.Add(second);
+        }
+
+        Assert.InRange(Assert.Single(syncedAt), 30, 32);
     }
 
     [Fact]

@@ -68,20 +68,17 @@ public sealed class LeaseMovesTests
         Assert.All(_cluster.Nodes, node => Assert.Empty(node.Events));
         _cluster.Run(ReplicationTime);
 
-        // Both have term 2, and the later renewal wins.
-        Assert.Equal([(A.Id, 1), (C.Id, 2)], B.Listed.Select(presence => (presence.Node, presence.Term)).Order());
+        // All copies have the same ref, so readers see only the oldest.
+        Assert.Equal((A.Id, 1), OnlyHolder());
         Heal();
 
+        // Both have term 2, and the later renewal wins.
         Assert.Equal((C.Id, 2), OnlyHolder());
-        Assert.All(_cluster.Nodes, node =>
-            Assert.All(node.Events, change =>
-                Assert.True(change.Kind == PresenceEventKind.Joined || change.Reason == LeaveReason.Replaced, $"{change}")
-            )
-        );
+        Assert.All(_cluster.Nodes, node => Assert.Empty(node.Events));
     }
 
     [Fact]
-    public void Moved_lease_causes_one_join_and_one_Replaced_leave()
+    public void Takeover_from_a_silent_holder_causes_no_event()
     {
         TrackOnA();
         _cluster.Isolate(A);
@@ -90,10 +87,7 @@ public sealed class LeaseMovesTests
         Heal();
 
         Assert.Equal((B.Id, 2), OnlyHolder());
-        Assert.Equal(
-            [(PresenceEventKind.Joined, B.Id, default), (PresenceEventKind.Left, A.Id, LeaveReason.Replaced)],
-            C.Events.Select(change => (change.Kind, change.Presence.Node, change.Reason))
-        );
+        Assert.All(_cluster.Nodes, node => Assert.Empty(node.Events));
     }
 
     [Fact]

@@ -116,6 +116,19 @@ public sealed class RemovalsPartTests : IPartContext
         Assert.Equal(Enumerable.Repeat(record, passedOn), Sent.SelectMany(request => request.Records));
     }
 
+    [Fact]
+    public void A_node_passes_on_a_sign_out_although_two_nodes_of_the_previous_release_come_before_it()
+    {
+        foreach (var node in (NodeId[])[new("c:1", new Incarnation(1, 3)), new("d:1", new Incarnation(1, 4))])
+            Notify(new MembershipEffect.NodeUp(new NodeRecord(node, 1, []) { Release = ReleaseNumber.Previous }));
+        var record = new RemovalCall(new RemovalFilter(null, "ann", null), RemovalAction.SignOut, "cookie", _clock.Next());
+        _part.Receive(new LeaseInput.MessageReceived(Peer.Node, new RemovalRequest(1, [record], _clock.Next())), this);
+
+        Notify(new MembershipEffect.NodeDown(Peer.Node));
+
+        Assert.Equal([record, record], Sent.SelectMany(request => request.Records));
+    }
+
     void IPartContext.Execute(object effect) => _effects.Add(effect);
 
     void IPartContext.Schedule(object message, TimeSpan after) { }
