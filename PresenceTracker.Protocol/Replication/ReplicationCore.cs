@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Removals;
@@ -20,10 +19,10 @@ internal sealed class ReplicationCore
 
     private readonly ReplicationOptions _options;
     private readonly LeaseClock _clock;
-    private readonly LeaseStamp _startedAt;
     private readonly TokenSource _tokens;
     private readonly RepeatedEnds _ends;
     private readonly LeaseAdoption _adoption;
+    private readonly LocalWrites _writes;
     private readonly OutdatedEntries _outdatedEntries;
     private readonly ReplicaReports _reports; // Reports to gossip and readers how much of each node's data this shard has.
     private readonly FlushWindow _flush; // Decides when local changes are sent to peers.
@@ -31,7 +30,6 @@ internal sealed class ReplicationCore
     private readonly ReturningNodes _returning; // Finds how far to catch up with a node that was down before showing its users.
     private readonly PausedLeaveGraces _pausedGraces; // Ends the delays before a leave that ran out while the process was paused.
     private readonly SilentOwners _silentOwners = new(); // The last sign of life of lost connections and expired leases.
-    private TimeSpan? _batchTime; // Read once per batch, because all shards share the clock.
     private ulong? _visibilityTimer;
     private ulong? _queuedWritesTimer;
     private ulong? _rebuildTimer;
@@ -49,7 +47,6 @@ internal sealed class ReplicationCore
     {
         _options = options;
         _clock = clock;
-        _startedAt = removals.StartedAt;
 
         // A timer of an earlier epoch may fire after the crash, so its token must not match a token of this epoch.
         _tokens = new TokenSource((ulong)self.Epoch << 32);
@@ -64,6 +61,7 @@ internal sealed class ReplicationCore
         Set.Listing.Adoption = _adoption;
         _outdatedEntries = new OutdatedEntries(clock);
         _pausedGraces = new PausedLeaveGraces(Set);
+        _writes = new LocalWrites(Set, Leases, _silentOwners, _pausedGraces, clock, removals.StartedAt);
         _returning = new ReturningNodes(Set, options.ShowReturnedAfter, _tokens);
         _rebuild = new EpochRebuild(Set, before, options);
         _reports = new ReplicaReports(Set, _rebuild, before);
@@ -85,8 +83,8 @@ internal sealed class ReplicationCore
     /// <summary>Whether the set may lack presences or writes, because the shard has just restarted.</summary>
     internal bool IsRebuilding => _rebuild.MustWait;
 
-    /// <summary>Returns when a local presence began. Each renewal begins a lease again.</summary>
-    internal LeaseStamp BeginningOf(Presence own) => own.Term > 0 ? Leases.StampsOf(own.Id).Renewal : _startedAt + own.TrackedAt;
+    /// <inheritdoc cref="LocalWrites.BeginningOf"/>
+    internal LeaseStamp BeginningOf(Presence own) => _writes.BeginningOf(own);
 
     /// <inheritdoc cref="SilentOwners.SilenceOf"/>
     internal TimeSpan? SilenceOf(PresenceId id, MonotonicTime now) => _silentOwners.SilenceOf(id, now);
@@ -193,13 +191,13 @@ internal sealed class ReplicationCore
 
     private void Write(IReadOnlyList<ReplicationInput.Write> writes, MonotonicTime now, List<ReplicationEffect> effects)
     {
-        _batchTime = null;
+        _writes.BeginBatch();
         var answers = new ReplicationEffect[writes.Count];
         for (var i = 0; i < answers.Length; i++)
         {
             CurrentWrite = writes[i].Token;
             var before = Set.Context;
-            var results = Write(writes[i], now);
+            var results = _writes.Execute(writes[i], now);
             var hasChangedLease = Set.Context > before && writes[i].Operations.Any(one => WriteOperation.IsLeaseOwner(one.Id.Owner));
             answers[i] = new ReplicationEffect.Written(writes[i].Token, results) { HasChangedLease = hasChangedLease };
         }
@@ -207,86 +205,6 @@ internal sealed class ReplicationCore
         CurrentWrite = null;
         _pausedGraces.ReportProgress(effects); // Tells gossip if connections that broke during a pause are still being found.
         CompleteBatch(now, effects, answers);
-    }
-
-    private ImmutableArray<WriteResult> Write(ReplicationInput.Write write, MonotonicTime now)
-    {
-        var results = new WriteResult[write.Operations.Length];
-        for (var i = 0; i < results.Length; i++)
-        {
-            // Each result captures the presence now, because a later operation of the same batch may change or end it.
-            var operation = write.Operations[i];
-            results[i] = Leases.TryPostpone(operation, now) is { } expected
-                ? new WriteResult(expected, null) { IsPostponed = true }
-                : ResultOf(operation, Write(operation, now), now);
-        }
-
-        return ImmutableCollectionsMarshal.AsImmutableArray(results);
-    }
-
-    private WriteResult ResultOf(WriteOperation operation, TrackResult result, MonotonicTime now)
-    {
-        // A presence that has just ended needs no lookup.
-        var hasEnded = result.Status == TrackStatus.Untracked;
-        var own = hasEnded ? null : Set.GetLocal(operation.Id);
-        if (own is null)
-        {
-            if (hasEnded && operation is WriteOperation.Expire expired)
-                _silentOwners.Add(expired.Id, expired.RenewedAt);
-            _silentOwners.OnEnded(operation.Id, now);
-            Leases.Forget(operation.Id);
-            return new WriteResult(result, null);
-        }
-
-        // The renewal or offer came too late. The presence is still here, but its expiry timer must not restart.
-        if (result.Status == TrackStatus.NotTracked)
-            return new WriteResult(result, null);
-
-        // Only a lease has a term.
-        return own.Term == 0 ? new WriteResult(result, own) : Leases.PublishTiming(operation.Id, own, result);
-    }
-
-    private TrackResult Write(WriteOperation operation, MonotonicTime now) =>
-        operation switch
-        {
-            WriteOperation.Track { IsLease: true } track => Leases.Track(track, now),
-            WriteOperation.Track track => Track(track),
-            WriteOperation.Renew renew => Leases.Renew(renew, now),
-            WriteOperation.TakeOver takeOver => Leases.TakeOver(takeOver, now),
-            WriteOperation.Adopt adopt => Leases.Adopt(adopt),
-            WriteOperation.Republish => Leases.Republish(operation.Id),
-            WriteOperation.Release release => Leases.Release(release),
-            WriteOperation.Expire expire => Leases.Expire(expire, now),
-            WriteOperation.EndLease end => Leases.End(end, now),
-            WriteOperation.Reclaim reclaim => Leases.Reclaim(reclaim),
-            WriteOperation.Update update => Leases.Update(update),
-            WriteOperation.SetInvisible change => Set.SetInvisible(change),
-            WriteOperation.Refresh refresh => Set.Refresh(refresh.Id, refresh.Ref),
-            WriteOperation.Untrack untrack => Untrack(untrack),
-            WriteOperation.Disconnect disconnect => Disconnect(disconnect, now),
-        };
-
-    private TrackResult Untrack(WriteOperation.Untrack untrack)
-    {
-        // A delayed removal spares a presence that began after it.
-        var own = untrack.NotAfter is null ? null : Set.GetLocal(untrack.Id);
-        if (own is not null && BeginningOf(own) >= untrack.NotAfter)
-            return new TrackResult(TrackStatus.AlreadyTracked, own.Ref);
-
-        return Set.Untrack(untrack.Id, untrack.Cause, untrack.Text);
-    }
-
-    private TrackResult Disconnect(WriteOperation.Disconnect disconnect, MonotonicTime now)
-    {
-        _silentOwners.Add(disconnect.Id, now + -disconnect.Silence);
-        return _pausedGraces.Disconnect(disconnect, now); // Starts the delay before the leave, unless a pause has used it up.
-    }
-
-    private TrackResult Track(WriteOperation.Track track)
-    {
-        _silentOwners.OnTracked(track.Id);
-        _batchTime ??= _clock.Next() - _startedAt;
-        return Set.Track(track, trackedAt: _batchTime.Value);
     }
 
     /// <summary>Lists presences of the previous epoch again, with the refs (version ids) that they had.</summary>
