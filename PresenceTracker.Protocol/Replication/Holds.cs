@@ -33,6 +33,12 @@ internal sealed class Holds
         }
     }
 
+    public void MoveDeadline(Presence presence, MonotonicTime deadline)
+    {
+        if (_byPresence.TryGet(presence, out var hold))
+            Add(presence, deadline, hold.Reason, hold.Hidden);
+    }
+
     public bool Contains(Presence presence) => _byPresence.Contains(presence);
 
     public LeaveReason? ReasonOf(Presence presence) => _byPresence.TryGet(presence, out var hold) ? hold.Reason : null;

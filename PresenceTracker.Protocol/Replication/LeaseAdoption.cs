@@ -77,14 +77,14 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
             return null;
 
         ends.LogEndOf(presence, Now);
-        var expiresAt = loss.At + presence.Timing.RemainingAt(loss.Stamp);
-        var hasEnded = expiresAt <= Now || HasEnded(presence);
+        var orphan = loss.OrphanOf(presence);
+        var hasEnded = orphan.ExpiresAt <= Now || HasEnded(presence);
         var hasSuccessor = set.Listing.WithId(presence.Id).Any(copy => copy.IsNewerThan(presence) && HasAllWrites(copy, presence));
         if (hasEnded || hasSuccessor)
             return null;
 
-        loss.Orphans.Enqueue(new Orphan(presence, expiresAt));
-        return MonotonicTime.Min(expiresAt + DelayPerRank, Now + HoldMax);
+        loss.Orphans.Enqueue(orphan);
+        return EndOfHold(orphan);
     }
 
     /// <summary>Whether a lost node's presence is that of a lease which this node knows to have ended.</summary>
@@ -162,6 +162,8 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
 
     private string SubjectOf(NodeId holder) => $"{holder.Address}/{set.Self.Shard}";
 
+    private MonotonicTime EndOfHold(Orphan orphan) => MonotonicTime.Min(orphan.ExpiresAt + DelayPerRank, Now + HoldMax);
+
     private void OnLive(NodeRecord record)
     {
         if (!record.HasWithdrawn && _losses.TryGetValue(ProcessOf(record.Node), out var loss))
@@ -185,8 +187,23 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
         List<NodeId> candidates = [.. _adopters.Values];
         if (Adopts)
             candidates.Add(set.Self.Node);
-        var orphans = _losses.GetValueOrDefault(ProcessOf(node))?.Orphans ?? [];
-        _losses[ProcessOf(node)] = new Loss(SubjectOf(node), candidates, orphans, Now, clock.Next());
+        var previous = _losses.GetValueOrDefault(ProcessOf(node));
+        var loss = new Loss(SubjectOf(node), candidates, previous?.Orphans ?? [], Now, clock.Next());
+        _losses[ProcessOf(node)] = loss;
+        if (previous is { HasReturned: true })
+            DateOrphansAgain(node, loss);
+    }
+
+    // The holder may have renewed its leases since the previous loss. Those that were shown again come back through TryHold.
+    private void DateOrphansAgain(NodeId holder, Loss loss)
+    {
+        loss.Orphans.Clear();
+        foreach (var copy in set.Listing.HeldOf(holder).Where(set.Listing.IsOrphan))
+        {
+            var orphan = loss.OrphanOf(copy);
+            loss.Orphans.Enqueue(orphan);
+            set.Listing.MoveDeadline(copy, EndOfHold(orphan));
+        }
     }
 
     // While other nodes are adopting, this one keeps waiting, but not until the orphans leave.
@@ -222,5 +239,7 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
 
         /// <summary>Whether the holder is up again. Its leases stay orphans only until this shard has caught up with it.</summary>
         public bool HasReturned { get; set; }
+
+        public Orphan OrphanOf(Presence copy) => new(copy, At + copy.Timing.RemainingAt(Stamp));
     }
 }

@@ -251,6 +251,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// <summary>Returns the held presences of a process, whatever its incarnation counter.</summary>
     public ImmutableArray<Presence> HeldOf(NodeId node) => _holds.Of(node);
 
+    /// <summary>Changes when a held presence leaves.</summary>
+    public void MoveDeadline(Presence presence, MonotonicTime deadline) => _holds.MoveDeadline(presence, deadline);
+
     /// <summary>Ends the presence's hold and leaves it listed. Returns whether it was held.</summary>
     public bool Release(Presence presence) => _holds.Remove(presence) is not null;
 
