@@ -15,14 +15,19 @@ internal sealed class ContextTable(int shardCount)
     // Sorted arrays instead of a tree: hashing iterates over all entries, and replicas are rarely added or removed.
     private readonly SortedList<ReplicaId, Entry> _entries = [];
 
+    // By shard. These are part of the digests, but have no position, so they are never pulled or served.
+    private readonly SortedList<int, KeyValuePair<ReplicaId, Entry>> _orphaned = [];
+
     /// <summary>The hash over all contexts.</summary>
     public ulong Root { get; private set; }
 
-    /// <summary>The replicas with a context above zero, in replica order.</summary>
+    /// <summary>The replicas with a context above zero, in replica order, and then the orphaned ones.</summary>
     public IEnumerable<(ReplicaContext Member, ulong AddressHash)> Members =>
-        from pair in _entries
+        from pair in Digested
         where pair.Value.Position.Context > 0
         select (new ReplicaContext(pair.Key, pair.Value.Position.Context), pair.Value.AddressHash);
+
+    private IEnumerable<KeyValuePair<ReplicaId, Entry>> Digested => _orphaned.Count == 0 ? _entries : _entries.Concat(_orphaned.Values);
 
     /// <summary>Whether the table has a replica from a later epoch (run) of the same shard of the same node.</summary>
     public bool HasLaterEpoch(ReplicaId replica)
@@ -91,11 +96,28 @@ internal sealed class ContextTable(int shardCount)
         return true;
     }
 
+    /// <summary>
+    /// Makes digests name a lost node's replica, because the shard still lists its leases. <see cref="SyncTarget"/> then keeps a starting
+    /// peer waiting. The context is the lowest that a digest can carry, because this node no longer serves the replica.
+    /// </summary>
+    /// <param name="replica">Null once the shard has no leases that await adoption.</param>
+    public void SetOrphaned(int shard, ReplicaId? replica)
+    {
+        if (_orphaned.Remove(shard, out var previous))
+            Root ^= previous.Value.Hash;
+        if (replica is null)
+            return;
+
+        var entry = new Entry(StableHash.Of(replica.Node.Address));
+        _orphaned.Add(shard, new(replica, entry));
+        Set(replica, entry, new PullPosition(Context: 1, SnapshotReceivedTo: 0, SnapshotVersion: 0));
+    }
+
     /// <summary>Splits <see cref="Root"/> into buckets by shard and address, so that peers can find where their contexts differ.</summary>
     public ulong[] BucketHashes(BucketGrid grid)
     {
         var hashes = new ulong[grid.Count];
-        foreach (var (replica, entry) in _entries)
+        foreach (var (replica, entry) in Digested)
         {
             hashes[grid.IndexOf(replica.Shard, entry.AddressHash)] ^= entry.Hash;
         }

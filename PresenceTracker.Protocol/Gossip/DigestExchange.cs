@@ -100,6 +100,7 @@ internal sealed class DigestExchange(GossipState state, PushSender pushes, PullT
             step.Send(peer.Id, PageOf(grid, message.Buckets, first: 0, step) with { AnswerTo = message.Question });
         }
 
+        sync.ContextsReceived(message, step.Now);
         Read(peer, grid, message, step);
         return true;
     }

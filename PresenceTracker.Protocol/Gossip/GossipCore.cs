@@ -175,6 +175,14 @@ internal sealed class GossipCore
                 _pulls.Forget(removed.Replica, step);
                 _sync.ReplicaRemoved(removed.Replica);
                 _rounds.OnPossibleLoss(step);
+
+                // A shard that restarts loses its orphans.
+                if (_state.Owns(removed.Replica))
+                    _state.Contexts.SetOrphaned(removed.Replica.Shard, replica: null);
+                break;
+            case GossipInput.OrphansChanged(var shard, var orphaned):
+                _state.Contexts.SetOrphaned(shard, orphaned);
+                _rounds.OnActivity(step);
                 break;
             case GossipInput.ContextMoved moved when _state.Contexts.Move(moved.Replica, moved.Position):
                 _lag.OnApplied(moved.Replica, moved.Position.Context, step.Now);

@@ -78,6 +78,10 @@ internal closed record GossipInput : IPartMessage
     /// <summary>A shard is still finding connections that broke during a pause of the process. See <see cref="PauseRecovery"/>.</summary>
     internal sealed record LostConnectionFound : GossipInput;
 
+    /// <summary>A shard has begun or stopped listing leases of a lost node that await adoption.</summary>
+    /// <param name="Orphaned">The replica of one of those leases; null if there are none.</param>
+    internal sealed record OrphansChanged(int Shard, ReplicaId? Orphaned) : GossipInput;
+
     /// <summary>A shard lacks changes that <paramref name="Via"/> has, as a push or a catch-up has shown.</summary>
     public sealed record GapFound(ReplicaId Replica, NodeId Via) : GossipInput;
 

@@ -71,8 +71,8 @@ internal sealed record GossipOptions
 
     /// <summary>
     /// How long nodes that see only unsynced peers (peers that have not caught up with the cluster yet) wait for more seeds before the
-    /// oldest declares itself synced. Also how long a joining node waits for an unknown replica that a digest names, if the replica's node
-    /// is not a peer. Default 2 s: two tries of the handshake.
+    /// oldest declares itself synced. Also how long a joining node waits for an unknown replica after a digest last named it, if the
+    /// replica's node is not a peer. Default 2 s: two tries of the handshake.
     /// </summary>
     public TimeSpan ShortSyncTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
@@ -81,6 +81,12 @@ internal sealed record GossipOptions
     /// its shards do not hold yet. Default 10 s: ten tries of the handshake.
     /// </summary>
     public TimeSpan LongSyncTimeout { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// How long digests that name a node which is not a peer can keep a joining node waiting. That node may be alive behind a broken link.
+    /// If it has crashed, the default failure detector suspects it for 24 s at most in a cluster of up to ten nodes.
+    /// </summary>
+    public static readonly TimeSpan UnknownNodeTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Until it is met, neither timeout lets this node start a new cluster.</summary>
     public PeerRequirement RequiredPeers { get; init; }

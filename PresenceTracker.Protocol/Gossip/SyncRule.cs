@@ -121,6 +121,12 @@ internal sealed class SyncRule(GossipState state)
         _target.Add(read, now);
     }
 
+    public void ContextsReceived(GossipMessage.DigestContexts message, MonotonicTime now)
+    {
+        if (!IsSynced && message.Synced)
+            _target.Follow(message.Contexts, now);
+    }
+
     public void ChangesReceived(ReplicaChanges changes, MonotonicTime now)
     {
         if (!IsSynced)

@@ -5,18 +5,35 @@ namespace PresenceTracker.Protocol.Gossip;
 /// <summary>
 /// How far a new node must catch up before it counts as synced. A replica is the data that one run (epoch) of one shard on one node writes,
 /// and a node's context for it is the sequence number up to which the node has applied all its operations. For each replica, the target is
-/// the highest context that a synced peer had when it was first read. Later changes are ignored, so that the target does not keep moving.
+/// the highest context that a synced peer had when it was first read. Later changes are ignored, so that the target does not keep moving,
+/// except while the peers list presences that this node cannot get.
 /// </summary>
 internal sealed class SyncTarget(GossipState state)
 {
     private readonly SortedDictionary<ReplicaId, (ulong Context, MonotonicTime ReadAt)> _missing = [];
+    private MonotonicTime? _followsUntil;
 
     public void Add(ImmutableArray<ReplicaContext> read, MonotonicTime now)
     {
         foreach (var (replica, context) in read)
-        {
-            _missing[replica] = _missing.TryGetValue(replica, out var known) && known.Context > context ? known : (context, now);
-        }
+            _missing[replica] = (Math.Max(context, _missing.GetValueOrDefault(replica).Context), now);
+    }
+
+    /// <summary>
+    /// Call for all contexts that a synced peer sends. A node that this one has not met may have crashed. The peers name its replicas until
+    /// they have detected that and adopted its leases, so the target follows them until then. Without those leases, this node would take a
+    /// renewal for a first track, and reveal an invisible user.
+    /// </summary>
+    public void Follow(ImmutableArray<ReplicaContext> contexts, MonotonicTime now)
+    {
+        var recent = _missing.Where(missing => now < missing.Value.ReadAt + state.Options.ShortSyncTimeout).Select(missing => missing.Key);
+        var named = contexts.Select(entry => entry.Replica).Concat(recent);
+        if (!named.Any(IsOfUnknownNode))
+            return;
+
+        _followsUntil ??= now + GossipOptions.UnknownNodeTimeout;
+        if (now < _followsUntil)
+            Add(contexts, now);
     }
 
     /// <summary>
@@ -33,9 +50,9 @@ internal sealed class SyncTarget(GossipState state)
     public void Remove(ReplicaId replica) => _missing.Remove(replica);
 
     /// <summary>
-    /// Whether this node has reached the target. It waits only briefly for a replica that it does not hold yet, because it may be unable to
-    /// reach the replica's node. It waits longer for the replica of a peer, which will appear as soon as the local shard gets to it, unless
-    /// the peer's shard has restarted and so replaced that replica.
+    /// Whether this node has reached the target. It gives up on a replica that it does not hold soon after the target last read it. It
+    /// waits longer for the replica of a peer, which will appear as soon as the local shard gets to it, unless the peer's shard has
+    /// restarted and so replaced that replica.
     /// </summary>
     /// <param name="due">When to check again, if a timeout alone can make the result true. Otherwise null.</param>
     public bool IsReached(MonotonicTime now, out MonotonicTime? due)
@@ -67,4 +84,7 @@ internal sealed class SyncTarget(GossipState state)
         settled.ForEach(Remove);
         return _missing.Count == 0;
     }
+
+    private bool IsOfUnknownNode(ReplicaId replica) =>
+        !state.Owns(replica) && state.Peers.Get(replica.Node) is null && state.Contexts.PositionOf(replica) is null;
 }

@@ -1,3 +1,4 @@
+using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Node;
 
@@ -40,6 +41,7 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
     private readonly SortedDictionary<ulong, Loss> _losses = [];
     private readonly List<Orphan> _replaced = [];
     private (MonotonicTime Due, ulong Token)? _timer;
+    private ReplicaId? _reportedOrphaned;
 
     /// <summary>False once this node has opted out or is stopping.</summary>
     public bool Adopts { get; set; } = true;
@@ -108,6 +110,10 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
         if (_losses.Count == 0 && _replaced.Count == 0)
             return;
 
+        foreach (var loss in _losses.Values)
+            DropUnlisted(loss.Orphans);
+        ReportOrphaned(effects);
+
         // A large replica is hidden in several batches.
         if (!set.Replicas.HasVisibilityChanges)
         {
@@ -163,6 +169,24 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
     private string SubjectOf(NodeId holder) => $"{holder.Address}/{set.Self.Shard}";
 
     private MonotonicTime EndOfHold(Orphan orphan) => MonotonicTime.Min(orphan.ExpiresAt + DelayPerRank, Now + HoldMax);
+
+    private void DropUnlisted(Queue<Orphan> orphans)
+    {
+        while (orphans.TryPeek(out var first) && set.Listing.OrphanOf(first.Copy.Id) is null)
+            orphans.Dequeue();
+    }
+
+    // A starting node cannot receive orphans, so it must wait for their adoption.
+    private void ReportOrphaned(List<ReplicationEffect> effects)
+    {
+        var replicas = _losses.Values.Where(loss => loss.Orphans.Count > 0).Select(loss => loss.Orphans.Peek().Copy.Replica);
+        var orphaned = replicas.FirstOrDefault(replica => !set.Replicas.IsLive(replica));
+        if (orphaned == _reportedOrphaned)
+            return;
+
+        _reportedOrphaned = orphaned;
+        effects.Add(new ReplicationEffect.TellGossip(new GossipInput.OrphansChanged(set.Self.Shard, orphaned)));
+    }
 
     private void OnLive(NodeRecord record)
     {
