@@ -1,9 +1,9 @@
 namespace PresenceTracker.Protocol.Leases;
 
-/// <summary>The latest end of each lease that was recently ended through this node, up to a number and an age.</summary>
+/// <summary>The latest end of each lease that has recently ended, up to a number and an age.</summary>
 internal sealed class EndedLeases(int max, TimeSpan keptFor)
 {
-    private readonly Queue<(LeaseEnd End, MonotonicTime AddedAt)> _inOrder = [];
+    private readonly Queue<(LeaseEnd End, MonotonicTime AddedAt, ReplicaId? Holder)> _inOrder = [];
     private readonly LookupTable<PresenceId, LeaseStamp> _latest = new();
 
     /// <summary>Whether no end is remembered. An expired end counts until the next call removes it.</summary>
@@ -15,9 +15,16 @@ internal sealed class EndedLeases(int max, TimeSpan keptFor)
     public IEnumerable<LeaseEnd> AddedSince(MonotonicTime since) =>
         _inOrder.Where(entry => entry.AddedAt >= since).Select(entry => entry.End).Where(IsLatest);
 
+    /// <summary>Like the other overload, but only the ends that were added with a matching holder.</summary>
+    public IEnumerable<LeaseEnd> AddedSince(MonotonicTime since, Func<ReplicaId, bool> matches) =>
+        from entry in _inOrder
+        where entry.AddedAt >= since && entry.Holder is { } holder && matches(holder) && IsLatest(entry.End)
+        select entry.End;
+
     /// <summary>Remembers the end, unless the lease has a later one.</summary>
+    /// <param name="holder">The replica in which the lease has ended, if that is another node's.</param>
     /// <returns>Whether another end had to be dropped early to make room.</returns>
-    public bool Add(LeaseEnd end, MonotonicTime now)
+    public bool Add(LeaseEnd end, MonotonicTime now, ReplicaId? holder = null)
     {
         if (EndOf(end.Id, now) >= end.At)
             return false;
@@ -25,7 +32,7 @@ internal sealed class EndedLeases(int max, TimeSpan keptFor)
         var isForgotten = _inOrder.Count >= Max && ForgetOldest();
         if (_inOrder.Count >= Max)
             isForgotten |= ForgetOldest();
-        _inOrder.Enqueue((end, now));
+        _inOrder.Enqueue((end, now, holder));
         _latest[end.Id] = end.At;
         return isForgotten;
     }

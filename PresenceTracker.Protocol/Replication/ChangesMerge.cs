@@ -81,6 +81,9 @@ internal readonly struct ChangesMerge(ReplicaState replica, Listing listing, Mon
             return;
         }
 
+        if (removal.EndTicks != 0)
+            listing.Adoption?.OnEndedByHolder(presence, new LeaseStamp(removal.EndTicks));
+
         // Replaced and Superseded both mean that another presence takes its place. That one may come from a third node, and arrive later.
         if (isShown && removal.Cause is RemovalCause.Replaced or RemovalCause.Superseded && now is not null)
         {

@@ -1,4 +1,5 @@
 using PresenceTracker.Protocol.Gossip;
+using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Node;
 
@@ -91,6 +92,9 @@ internal sealed class LeaseAdoption(PresenceSet set, RepeatedEnds ends, LeaseClo
 
     /// <summary>Whether a lost node's presence is that of a lease which this node knows to have ended.</summary>
     public bool HasEnded(Presence presence) => presence.Term > 0 && ends.OfOrphan(presence, Now) is not null;
+
+    /// <summary>Another node has ended its copy of a lease. A node that has missed that can still adopt the lease.</summary>
+    public void OnEndedByHolder(Presence copy, LeaseStamp at) => ends.Witness(new LeaseEnd(copy.Id, at), copy.Replica, Now);
 
     /// <summary>Another copy takes an orphan's place. If that lacks a write which only this node has received, this node adds it.</summary>
     public void OnReplaced(Presence orphan, Presence successor)

@@ -73,18 +73,19 @@ internal sealed class LocalWrites(
             WriteOperation.Update update => leases.Update(update),
             WriteOperation.SetInvisible change => set.SetInvisible(change),
             WriteOperation.Refresh refresh => set.Refresh(refresh.Id, refresh.Ref),
-            WriteOperation.Untrack untrack => Untrack(untrack),
+            WriteOperation.Untrack untrack => Untrack(untrack, now),
             WriteOperation.Disconnect disconnect => Disconnect(disconnect, now),
         };
 
-    private TrackResult Untrack(WriteOperation.Untrack untrack)
+    private TrackResult Untrack(WriteOperation.Untrack untrack, MonotonicTime now)
     {
         // A delayed removal spares a presence that began after it.
         var own = untrack.NotAfter is null ? null : set.GetLocal(untrack.Id);
         if (own is not null && BeginningOf(own) >= untrack.NotAfter)
             return new TrackResult(TrackStatus.AlreadyTracked, own.Ref);
 
-        return set.Untrack(untrack.Id, untrack.Cause, untrack.Text);
+        var endsLeaseOwner = untrack.Cause == RemovalCause.Untracked && WriteOperation.IsLeaseOwner(untrack.Id.Owner);
+        return endsLeaseOwner ? leases.EndWithOwner(untrack, now) : set.Untrack(untrack.Id, untrack.Cause, untrack.Text);
     }
 
     private TrackResult Disconnect(WriteOperation.Disconnect disconnect, MonotonicTime now)

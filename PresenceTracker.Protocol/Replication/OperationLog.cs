@@ -14,8 +14,10 @@ internal sealed class OperationLog(LogBudget budget)
     /// </summary>
     public const int BytesPerRemoval = 24;
 
-    // The header of a string and its slot in _withText.
-    private const int TextOverheadBytes = 64;
+    // A slot in _withDetails.
+    private const int DetailsBytes = 40;
+
+    private const int StringHeaderBytes = 24;
 
     // A single array would be copied each time it grows, and would become so large that only a full garbage collection frees it.
     private const int PageMax = 256;
@@ -25,9 +27,9 @@ internal sealed class OperationLog(LogBudget budget)
     // In sequence order. No page is empty, and only the last has spare capacity.
     private readonly List<List<Entry>> _pages = [];
 
-    // The few removals that have a text are also stored here, in sequence order. So the pages hold no references, and the garbage
-    // collector never reads them.
-    private readonly List<Removal> _withText = [];
+    // The removals that have a text or end a lease are also stored here, in sequence order. So the pages stay small and hold no references,
+    // and the garbage collector never reads them.
+    private readonly List<Removal> _withDetails = [];
 
     /// <summary>A sequence number. The log holds every removal above it.</summary>
     public ulong Start { get; private set; }
@@ -53,10 +55,10 @@ internal sealed class OperationLog(LogBudget budget)
 
         page.Add(new Entry(removal.Sequence, removal.Removed, (byte)removal.Cause));
         Count++;
-        if (removal.Text is not null)
+        if (removal.Text is not null || removal.EndTicks != 0)
         {
-            _withText.Add(removal);
-            budget.Bytes += TextBytes(removal);
+            _withDetails.Add(removal);
+            budget.Bytes += BytesOfDetails(removal);
         }
     }
 
@@ -105,7 +107,8 @@ internal sealed class OperationLog(LogBudget budget)
     private Removal RemovalOf(Entry entry)
     {
         var removal = new Removal(entry.Sequence, entry.Removed, (RemovalCause)entry.Cause);
-        return _withText.Count > 0 && _withText.BinarySearch(removal, BySequence) is >= 0 and var index ? _withText[index] : removal;
+        var index = _withDetails.Count == 0 ? -1 : _withDetails.BinarySearch(removal, BySequence);
+        return index >= 0 ? _withDetails[index] : removal;
     }
 
     private void DropOldest(int count)
@@ -122,19 +125,19 @@ internal sealed class OperationLog(LogBudget budget)
 
         _pages.ForEach(page => Resize(page, page.Count));
         _pages.RemoveAll(page => page.Count == 0);
-        DropOldTexts();
+        DropOldDetails();
     }
 
-    private void DropOldTexts()
+    private void DropOldDetails()
     {
         var count = 0;
-        for (; count < _withText.Count && _withText[count].Sequence <= Start; count++)
+        for (; count < _withDetails.Count && _withDetails[count].Sequence <= Start; count++)
         {
-            budget.Bytes -= TextBytes(_withText[count]);
+            budget.Bytes -= BytesOfDetails(_withDetails[count]);
         }
 
-        _withText.RemoveRange(0, count);
-        _withText.TrimExcess();
+        _withDetails.RemoveRange(0, count);
+        _withDetails.TrimExcess();
     }
 
     private void Resize(List<Entry> page, int capacity)
@@ -143,7 +146,8 @@ internal sealed class OperationLog(LogBudget budget)
         page.Capacity = capacity;
     }
 
-    private static int TextBytes(Removal removal) => TextOverheadBytes + (sizeof(char) * removal.Text!.Length);
+    private static int BytesOfDetails(Removal removal) =>
+        removal.Text is { } text ? DetailsBytes + StringHeaderBytes + (sizeof(char) * text.Length) : DetailsBytes;
 
     private static int FirstAfter(List<Entry> page, ulong sequence) =>
         page.BinarySearch(new Entry(sequence, 0, 0)) is var index && index >= 0 ? index + 1 : ~index;

@@ -301,8 +301,19 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         // The user was last seen when the lease ended on the other node.
         if (own is not null && arrival - ended.At > LateEnd)
             silentOwners.Add(end.Id, now + (ended.At - arrival));
-        var result = set.Untrack(end.Id, end.Text is null ? RemovalCause.Untracked : RemovalCause.Removed, end.Text);
+        var cause = end.Text is null ? RemovalCause.Untracked : RemovalCause.Removed;
+        var result = set.Untrack(end.Id, cause, end.Text, endedAt: end.IsPartOfRemoval ? null : ended.At);
         return endsOrphan ? new TrackResult(TrackStatus.Untracked, null) : result;
+    }
+
+    /// <summary>Ends the local copy of a lease, because a call has ended all presences of its owner on this node.</summary>
+    public TrackResult EndWithOwner(WriteOperation.Untrack untrack, MonotonicTime now)
+    {
+        var ended = new LeaseEnd(untrack.Id, StampOf(untrack));
+        var result = set.Untrack(untrack.Id, untrack.Cause, untrack.Text, ended.At);
+        if (result.Status == TrackStatus.Untracked && ends.MayBePartitioned(now))
+            ends.Remember(ended, now);
+        return result;
     }
 
     /// <summary>Dates the last renewal after a removal that it has followed, although its stamp, from before a merge, is earlier.</summary>

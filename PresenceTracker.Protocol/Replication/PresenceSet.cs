@@ -188,7 +188,8 @@ internal sealed class PresenceSet
 
     /// <summary>Ends a presence of this node. A moderator's removal also unlists another node's presence if that is held.</summary>
     /// <param name="text">The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</param>
-    public TrackResult Untrack(PresenceId id, RemovalCause cause, string? text = null)
+    /// <param name="endedAt">When a caller has ended the lease, if the peers should remember that.</param>
+    public TrackResult Untrack(PresenceId id, RemovalCause cause, string? text = null, LeaseStamp? endedAt = null)
     {
         if (_self.Get(id) is not { } existing)
         {
@@ -197,7 +198,7 @@ internal sealed class PresenceSet
             return new TrackResult(TrackStatus.NotTracked, null);
         }
 
-        LogUntrack(existing, cause, text);
+        LogUntrack(existing, cause, text, endedAt);
         Listing.Leave(existing, Removal.ReasonOf(cause), text);
         return new TrackResult(TrackStatus.Untracked, null);
     }
@@ -373,7 +374,7 @@ internal sealed class PresenceSet
         RoomPlace place = default
     )
     {
-        LogUntrack(existing, RemovalCause.Untracked, text: null);
+        LogUntrack(existing, RemovalCause.Untracked, text: null, endedAt: null);
         var toggled = new Presence(Self, NextSequence(), existing.Id, @ref, meta, leaveGrace, term ?? existing.Term)
         {
             Stamps = StampsOf(existing.Id, existing.Term),
@@ -391,11 +392,11 @@ internal sealed class PresenceSet
         return new TrackResult(TrackStatus.Updated, @ref);
     }
 
-    private void LogUntrack(Presence presence, RemovalCause cause, string? text)
+    private void LogUntrack(Presence presence, RemovalCause cause, string? text, LeaseStamp? endedAt)
     {
         var sequence = NextSequence();
         _self.Remove(presence);
-        _self.Log.Append(new Removal(sequence, presence.Dot, cause) { Text = text });
+        _self.Log.Append(new Removal(sequence, presence.Dot, cause) { Text = text, EndTicks = endedAt?.TicksMin ?? 0 });
         CompleteOperation(sequence);
     }
 

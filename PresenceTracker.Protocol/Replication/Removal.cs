@@ -21,11 +21,19 @@ internal readonly record struct Removal(ulong Sequence, ulong Removed, RemovalCa
     // A tag and a length. The enclosing lengths may also grow by a byte.
     private const int TextOverheadBytes = 8;
 
+    // A tag and a varint.
+    private const int EndBytes = 11;
+
     /// <summary>The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</summary>
     public string? Text { get; init; }
 
+    /// <summary>If a caller has ended a lease, the <see cref="LeaseStamp.Ticks"/> of that end; otherwise 0.</summary>
+    public long EndTicks { get; init; }
+
     /// <summary>The most bytes that this removal takes on the wire.</summary>
-    public int EncodedBytes => Text is null ? EncodedBytesMax : EncodedBytesMax + TextOverheadBytes + Encoding.UTF8.GetByteCount(Text);
+    public int EncodedBytes => EncodedBytesMax + TextBytes + (EndTicks == 0 ? 0 : EndBytes);
+
+    private int TextBytes => Text is null ? 0 : TextOverheadBytes + Encoding.UTF8.GetByteCount(Text);
 
     /// <summary>Why a lease's copy ends for a newer one. Readers of a visible copy must not learn of an invisible successor.</summary>
     internal static RemovalCause CauseOfReplacement(Presence? own, bool isSuccessorInvisible) =>

@@ -125,6 +125,7 @@ internal static class ChangesCodec
             SequenceStep = step,
             Distance = removal.Sequence - removal.Removed,
             Cause = (uint)removal.Cause,
+            EndedAt = (ulong)removal.EndTicks,
         };
         if (removal.Cause == RemovalCause.Removed)
         {
@@ -301,6 +302,7 @@ internal static class ChangesCodec
         var cause = (RemovalCause)
             fields.Number(Schema.Removal.CauseFieldNumber, 0, (int)RemovalCause.LeaseExpired, "the cause of a removal");
         var text = fields.OptionalText(Schema.Removal.RemovedForFieldNumber, WireLimits.RemovalTextBytesMax, "the reason of a removal");
+        var endedAt = LeaseFields.Stamp(fields, Schema.Removal.EndedAtFieldNumber);
         if (fields.Flag(Schema.Removal.IsSupersededFieldNumber) && cause == RemovalCause.Replaced)
             cause = RemovalCause.Superseded;
 
@@ -312,7 +314,11 @@ internal static class ChangesCodec
 
         // A removal reason is invalid for an update, because the presence continues.
         return text is null || cause != RemovalCause.Updated
-            ? new Removal(sequence, sequence - distance, text is null ? cause : RemovalCause.Removed) { Text = text }
+            ? new Removal(sequence, sequence - distance, text is null ? cause : RemovalCause.Removed)
+            {
+                Text = text,
+                EndTicks = endedAt.Ticks,
+            }
             : throw new WireFormatException("an update that ends a presence");
     }
 

@@ -647,7 +647,8 @@ internal static class WireGen
             if (removal.Distance < sequence)
             {
                 var text = removal.Cause == RemovalCause.Removed ? removal.Text : null;
-                removed.Add(new Removal(sequence, sequence - removal.Distance, removal.Cause) { Text = text });
+                var endTicks = sequence % 2 == 0 ? ClockOf(sequence).Ticks : 0;
+                removed.Add(new Removal(sequence, sequence - removal.Distance, removal.Cause) { Text = text, EndTicks = endTicks });
             }
         }
 
