@@ -31,6 +31,7 @@ internal sealed class LeaseBackups(ReplicationCore core)
     private static readonly TimeSpan LaggingRetryInterval = TimeSpan.FromSeconds(1);
 
     private readonly Queue<UnconfirmedWrite> _writes = [];
+    private readonly LookupTable<PresenceId, UnconfirmedWrite> _latestChanges = new();
     private readonly SortedSet<NodeId> _suspects = [];
 
     // The one that has confirmed last comes first.
@@ -76,7 +77,10 @@ internal sealed class LeaseBackups(ReplicationCore core)
     {
         // The batches that end an owner's leases must complete in order, because the last one reports their sum.
         var followsEarlierBatch = _writes.Count > 0 && request is OwnerCleanup cleanup && WriteOperation.IsLeaseOwner(cleanup.Notice.Owner);
-        var mustWait = (hasChangedLease && request.IsOwnersCall) || followsEarlierBatch;
+
+        // A retry changes nothing, but its caller relies on the change that it repeats.
+        var reliesOnChange = hasChangedLease || HasUnconfirmedLease(request);
+        var mustWait = (reliesOnChange && request.IsOwnersCall) || followsEarlierBatch;
         if (!mustWait || !core.Leases.OutlivesNode)
             return request;
 
@@ -86,6 +90,8 @@ internal sealed class LeaseBackups(ReplicationCore core)
 
         var write = new UnconfirmedWrite(request, Set.Context, core.Leases.Now);
         _writes.Enqueue(write);
+        if (hasChangedLease)
+            RecordChanges(write);
         return write;
     }
 
@@ -128,8 +134,32 @@ internal sealed class LeaseBackups(ReplicationCore core)
     /// <summary>Answers all callers, because the epoch has ended. Their writes have taken effect.</summary>
     public void Stop(IPartContext context)
     {
-        while (_writes.TryDequeue(out var write))
-            write.Release(context);
+        while (_writes.Count > 0)
+            ReleaseOldest(context);
+    }
+
+    private bool HasUnconfirmedLease(ShardRequest request) =>
+        _latestChanges.Count > 0 && request.Operations.Any(operation => _latestChanges.Contains(operation.Id));
+
+    private void RecordChanges(UnconfirmedWrite write)
+    {
+        foreach (var operation in write.Operations)
+        {
+            if (WriteOperation.IsLeaseOwner(operation.Id.Owner))
+                _latestChanges[operation.Id] = write;
+        }
+    }
+
+    private void ReleaseOldest(IPartContext context)
+    {
+        var write = _writes.Dequeue();
+        foreach (var operation in write.Operations)
+        {
+            if (_latestChanges.TryGet(operation.Id, out var latest) && latest == write)
+                _latestChanges.Remove(operation.Id);
+        }
+
+        write.Release(context);
     }
 
     // The nodes that would adopt this shard's leases first. The other survivors get the changes from them by gossip.
@@ -183,7 +213,7 @@ internal sealed class LeaseBackups(ReplicationCore core)
             // The moving average of TCP's round-trip time (RFC 6298).
             if (isConfirmed)
                 _meanWait += (Now - write.At - _meanWait) / 8;
-            _writes.Dequeue().Release(context);
+            ReleaseOldest(context);
         }
     }
 
