@@ -15,8 +15,8 @@ public sealed partial class Tracker
     /// <remarks>
     /// An owner is a connection, an actor or a lease, which expires unless it is tracked again, through any node, within its duration.
     /// If another node holds the lease, the lease is renewed there. If that node is not up or does not respond within 1 second, this node
-    /// takes over the lease. Subscribers then see the new presence join, and the old one leave as <see cref="LeaveReason.Replaced"/> or
-    /// together with its node.
+    /// takes over the lease. That causes no event, unless the call also changes the presence. Subscribers then see the new presence join,
+    /// and the old one leave as <see cref="LeaveReason.Replaced"/> or together with its node.
     /// </remarks>
     /// <param name="leaveGrace">
     /// How long the presence stays listed after its connection or its node is lost. At most 24 hours. Default: <c>presence.leave-grace</c>

@@ -142,7 +142,8 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
             (track, term, lease) = AsProvisional(track, term, lease, now);
         _held[track.Id] = lease.Held;
         var since = continues ? lease.Since : track.Since;
-        var result = set.Track(track with { Meta = lease.Meta, IsInvisible = lease.IsInvisible, Since = since }, term);
+        var @ref = continues ? ListedRefOf(track.Id, lease) ?? track.Ref : track.Ref;
+        var result = set.Track(track with { Ref = @ref, Meta = lease.Meta, IsInvisible = lease.IsInvisible, Since = since }, term);
         var isOnlyRenewed = keepsMeta && track.Predecessor is { SuppliesMeta: false };
         return isOnlyRenewed ? result with { Status = TrackStatus.AlreadyTracked } : result;
     }
@@ -213,7 +214,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         if (own is not null)
             return set.Rewrite(own, lease.LooksLike(own) ? own.Ref : adopt.Ref, lease, set.NextTerm(id));
 
-        var @ref = set.Listing.WithId(id).FirstOrDefault(lease.LooksLike)?.Ref ?? adopt.Ref;
+        var @ref = ListedRefOf(id, lease) ?? adopt.Ref;
         var track = new WriteOperation.Track(id, @ref, lease.Meta, copy.LeaveGrace, OrUpdate: false, lease.Duration, lease.Since);
         return set.Track(track with { IsInvisible = lease.IsInvisible }, set.NextTerm(id));
     }
@@ -355,6 +356,9 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         TimeSpan.FromMilliseconds((long)Math.Ceiling(held.Duration.TotalMilliseconds));
 
     private LeaseStamp ExpiryOf(HeldLease held) => clock.Next() + (held.ExpiresAt - Now);
+
+    // A lease that moves with this ref causes no event. The ref of a copy that readers have seen leave must not return.
+    private string? ListedRefOf(PresenceId id, LeaseRegisters lease) => set.Listing.WithId(id).FirstOrDefault(lease.LooksLike)?.Ref;
 
     private LeaseRegisters WithListedWrites(PresenceId id, LeaseRegisters lease)
     {

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Simulator.Histories;
 
 /// <summary>
-/// The nodes that clients saw as the holder of each ref. A lease keeps its ref in a handover or an adoption, and the move causes no event,
-/// so only a later list or state names the new holder.
+/// The nodes that clients saw as the holder of each ref. A lease keeps its ref in a handover, a takeover or an adoption. The move causes no
+/// event, so only a later list or state names the new holder.
 /// </summary>
 internal sealed class Holders
 {
@@ -29,13 +29,14 @@ internal sealed class Holders
             ? _byRef[presence.Ref]
             : _byRef[presence.Ref].Where(holder => holder.Node == presence.Holder);
 
-    // An isolated node adopts the leases of all others, so a fault of any holder can explain a move.
+    // An isolated node adopts the leases of all others, and a renewal takes a lease over across a broken link. So a fault of any holder, or
+    // of the link between two, can explain a move.
     private bool MayHaveMoved(IEnumerable<Holder> holders, TimeSpan until)
     {
         var since = holders.Min(holder => holder.Since);
         return _history
             .DisturbancesAmong(holders.Select(holder => holder.Node))
-            .Any(one => one.Other is null && one.Span.From <= until && since <= one.StalePresenceSpan.To);
+            .Any(one => one.Span.From <= until && since <= one.StalePresenceSpan.To);
     }
 }
 

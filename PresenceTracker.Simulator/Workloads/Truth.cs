@@ -49,21 +49,22 @@ internal sealed class Truth
 
         switch (result.Result.Status)
         {
-            case TrackStatus.Tracked when operation is WriteOperation.Track or WriteOperation.TakeOver && result.Presence is { } tracked:
-                Add(node, tracked, keepsRef: operation is WriteOperation.TakeOver { Lease.Ref: not null }).IsInvisible =
-                    RequestedInvisibility(operation, result) ?? false;
+            case TrackStatus.Tracked when operation is WriteOperation.Track track && result.Presence is { } tracked:
+                AddTracked(node, track, tracked).IsInvisible = RequestedInvisibility(operation, result) ?? false;
+                break;
+            case TrackStatus.Tracked when operation is WriteOperation.TakeOver takeOver && result.Presence is { } offered:
+                Add(node, offered, keepsRef: takeOver.Lease.Ref is not null).IsInvisible = offered.IsInvisible;
                 break;
             case TrackStatus.Tracked when operation is WriteOperation.Adopt && result.Presence is { } adopted:
                 Add(node, adopted, keepsRef: true).IsInvisible = adopted.IsInvisible;
                 _adoptedRefs.Add(adopted.Ref);
                 break;
             case TrackStatus.AlreadyTracked
-                when operation is WriteOperation.Track renewal
+                when operation is WriteOperation.Track { Predecessor: not null } renewal
                     && result.Presence is { } renewed
-                    && renewed.Ref == renewal.Ref
-                    && Find(renewed.Ref) is null:
+                    && RefOf(node, renewed.Id) != renewed.Ref:
                 // The renewal has taken the lease from a silent holder.
-                Add(node, renewed, keepsRef: false).IsInvisible = RequestedInvisibility(operation, result) ?? renewed.IsInvisible;
+                AddTracked(node, renewal, renewed).IsInvisible = RequestedInvisibility(operation, result) ?? renewed.IsInvisible;
                 break;
             case TrackStatus.Updated
                 when operation is WriteOperation.Reclaim or WriteOperation.Adopt && RefOf(node, operation.Id) == result.Presence!.Ref:
@@ -127,7 +128,7 @@ internal sealed class Truth
         operation switch
         {
             // The visibility can come from a later write than this one. LeaseOrderRule checks that.
-            WriteOperation.Reclaim or WriteOperation.TakeOver or WriteOperation.Adopt => result.Presence!.IsInvisible,
+            WriteOperation.Reclaim or WriteOperation.Adopt => result.Presence!.IsInvisible,
             _ when result.Lease?.Stamps.Visibility > operation.NotAfter => null,
             WriteOperation.Track { Predecessor.Copy: var copy } track when result.Result.Status == TrackStatus.Tracked => track.IsInvisible
                 ?? (copy.IsInvisible && result.Lease!.Stamps.Visibility == copy.Stamps.Visibility),
@@ -138,6 +139,15 @@ internal sealed class Truth
         };
 
     private TruthEntry? EntryOf(SimulatedNode node, PresenceId id) => CurrentOf(node).GetValueOrDefault(id);
+
+    // A takeover from a silent holder can continue its ref, as an adoption does.
+    private TruthEntry AddTracked(SimulatedNode node, WriteOperation.Track track, Presence tracked)
+    {
+        var keepsRef = track.Predecessor is not null && tracked.Ref != track.Ref;
+        if (keepsRef)
+            _adoptedRefs.Add(tracked.Ref);
+        return Add(node, tracked, keepsRef);
+    }
 
     private TruthEntry Add(SimulatedNode node, Presence presence, bool keepsRef)
     {
