@@ -14,6 +14,9 @@ internal static class PreviousReleaseCommands
     private const string ReauthorizeOwner = "rights";
     private const string SignOutPrefix = "out-";
 
+    /// <summary>Whether the peer can pass on a lost node's reauthorizations and sign-outs.</summary>
+    public static bool CanInherit(RemovalPeer peer) => peer.Release > Release;
+
     /// <summary>Returns the request that must precede the records, whose acknowledgement then covers it. Null if none is needed.</summary>
     /// <remarks>Commands from before the peer joined are left out, because it would take an old sign-out for a new one.</remarks>
     public static LeaseMessage.HolderRequest? RequestFor(RemovalPeer peer, IEnumerable<RemovalCall> records, LeaseClock clock)

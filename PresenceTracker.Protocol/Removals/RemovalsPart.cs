@@ -171,7 +171,7 @@ internal sealed class RemovalsPart
     {
         lost.IsDown = true;
         var lowerPeers = _peers.TakeWhile(peer => peer.Key < _processId).Select(peer => peer.Value);
-        var rivals = lowerPeers.Where(peer => !peer.IsDown).OrderBy(peer => peer.MetAt);
+        var rivals = lowerPeers.Where(peer => !peer.IsDown).Where(PreviousReleaseCommands.CanInherit).OrderBy(peer => peer.MetAt);
 
         // From then on, enough peers come before this node. Null if there are still too few.
         var outrankedSince = rivals.ElementAtOrDefault(Heirs - 1)?.MetAt;
