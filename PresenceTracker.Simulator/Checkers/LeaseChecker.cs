@@ -21,7 +21,7 @@ internal sealed class LeaseChecker : Checker
                 if (
                     !diff
                         .Before.Concat(diff.After)
-                        .Concat(copies)
+                        .Concat(copies.Where(copy => !copy.IsInvisible))
                         .Any(other => other.Id == yielded.Presence.Id && other.IsNewerThan(yielded.Presence))
                 )
                 {
@@ -33,18 +33,18 @@ internal sealed class LeaseChecker : Checker
             {
                 if (own.Term > 0 && IsOwn(node, own))
                 {
-                    RequireNewest(node, own, diff.After.GetByKey(own.Key));
+                    RequireNewest(node, own, diff.After.GetByKey(own.Key), isRelease);
                 }
             }
         }
     }
 
-    private void RequireNewest(SimulatedNode node, Presence own, KeyPresences present)
+    private void RequireNewest(SimulatedNode node, Presence own, KeyPresences present, bool isRelease)
     {
         var (set, leases) = (node.ShardOf(own.Topic).Core.Set, node.ShardOf(own.Topic).Core.Leases);
 
         // After a restart, the writes that have waited run in the same step, and may have ended the lease.
-        if (leases.Find(own.Id) is null)
+        if (isRelease && set.GetLocal(own.Id) is null)
             return;
 
         foreach (var other in present.Where(other => other.Node != own.Node && other.HasSameId(own) && other.IsNewerThan(own)))

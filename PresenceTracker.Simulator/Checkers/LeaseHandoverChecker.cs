@@ -84,7 +84,7 @@ internal sealed class LeaseHandoverChecker : Checker
         var now = cluster.Events.Now;
 
         // A removal does not count what a silent holder has yet to end.
-        if (Leases.Values.FirstOrDefault(lease => lease.WasMissedByEnd && !MayBeLost(lease) && !WasHeldBy(_crashed, lease)) is { } missed)
+        if (Leases.Values.FirstOrDefault(lease => lease.WasMissedByEnd && !MayBeLost(lease)) is { } missed)
             throw Violation($"an end of {missed.Id} found nothing, although its track had returned");
 
         foreach (var node in cluster.Running.Where(node => node.IsReady && node != _ignored))
@@ -92,12 +92,14 @@ internal sealed class LeaseHandoverChecker : Checker
             foreach (var lease in Leases.Values.Where(lease => now - lease.WrittenAt > ReplicatedWithin))
             {
                 var listed = node.ShardOf(lease.Id.Topic).View.GetAllById(lease.Id);
-                var newest = listed.Where(presence => !_losing.Contains(presence.Node.Incarnation.ProcessId)).MaxBy(one => one.Term);
+                var kept = listed.Where(presence => !_losing.Contains(presence.Node.Incarnation.ProcessId)).ToList();
+                var newest = kept.MaxBy(presence => presence.Term);
+                var newestLive = kept.Where(presence => !IsOfUndetectedCrash(presence, node)).MaxBy(presence => presence.Term);
                 var isOver = lease.HasEnded || now - lease.ExpiresAt > ReplicatedWithin + lease.Lateness;
-                if (newest is not null && isOver && !IsOfUndetectedCrash(newest, node))
-                    throw Violation($"{node} lists {newest}, which has {(lease.HasEnded ? "ended" : "expired")}");
-                if (lease.WasHidden && newest is { IsInvisible: false } && !IsOfUndetectedCrash(newest, node))
-                    throw Violation($"{node} shows {newest}, which was hidden");
+                if (newestLive is not null && isOver)
+                    throw Violation($"{node} lists {newestLive}, which has {(lease.HasEnded ? "ended" : "expired")}");
+                if (lease.WasHidden && newestLive is { IsInvisible: false })
+                    throw Violation($"{node} shows {newestLive}, which was hidden");
                 if (MustBeListed(lease, node) && (newest?.LeaveGrace != lease.LeaveGrace || !newest.Meta.StructurallyEquals(lease.Meta)))
                     throw Violation($"{node} does not list the last write of {lease.Id}, but {newest?.ToString() ?? "nothing"}");
             }
@@ -127,10 +129,7 @@ internal sealed class LeaseHandoverChecker : Checker
     private bool IsOfUndetectedCrash(Presence presence, SimulatedNode reader) =>
         _crashed.Contains(presence.Node.Incarnation.ProcessId) && reader.Directory.IsLive(presence.Node);
 
-    private bool MayBeLost(ExpectedLease lease) => WasHeldBy(_losing, lease);
-
-    private bool WasHeldBy(List<ulong> processes, ExpectedLease lease) =>
-        processes.Exists(process => _everHeld.Contains((process, lease.Id.Key)));
+    private bool MayBeLost(ExpectedLease lease) => _losing.Exists(process => _everHeld.Contains((process, lease.Id.Key)));
 
     private bool MustBeListed(ExpectedLease lease, SimulatedNode node) =>
         !lease.HasEnded && node.Cluster.Events.Now < lease.ExpiresAt && !MayBeLost(lease);

@@ -55,7 +55,8 @@ internal sealed class LostChecker : Checker
 
             if (change.Kind == PresenceEventKind.Left && !IsTakenOver(change.Presence, batch) && !HasArrived(node, shard, change, batch))
             {
-                RequireValidReason(node, shard, change.Presence, isUpdated: StaysListed(change, batch), $"left {node} ({change.Reason})");
+                var isUpdated = StaysListed(node, change, before, batch);
+                RequireValidReason(node, shard, change.Presence, isUpdated, $"left {node} ({change.Reason})");
             }
             else if (change.Kind == PresenceEventKind.Updated)
             {
@@ -65,13 +66,16 @@ internal sealed class LostChecker : Checker
     }
 
     // An adopter's copy can bring a lease's update before its holder does. The outdated version then leaves, instead of being updated.
-    private static bool StaysListed(PresenceEvent left, ChangeBatch batch)
+    private static bool StaysListed(SimulatedNode node, PresenceEvent left, PublishedView before, ChangeBatch batch)
     {
         if (left.Reason != LeaveReason.Replaced || left.Presence.Term == 0)
             return false;
 
-        var after = batch.AllDiffs.Where(diff => diff.Topic == left.Presence.Topic).Select(diff => diff.After);
-        return after.SelectMany(topic => topic.GetByKey(left.Presence.Key)).Any(listed => listed.Id == left.Presence.Id);
+        if (node.Cluster.Truth.Find(left.Presence)?.Latest.Presence is not { } latest)
+            return false;
+
+        var after = batch.AllDiffs.Where(diff => diff.Topic == latest.Topic).SelectMany(diff => diff.After.GetByKey(latest.Key));
+        return before.GetAllById(latest.Id).Any(latest.HasSameRef) && after.Any(latest.HasSameRef);
     }
 
     private static bool IsTakenOver(Presence left, ChangeBatch batch) =>
@@ -108,7 +112,11 @@ internal sealed class LostChecker : Checker
 
         var isSlow = node.Options.Faults.Contains(FaultKind.SlowNode) || node.Options.Faults.Contains(FaultKind.Pause);
         var within = isSlow ? ShowSlowlyWithin : ShowWithin;
-        if (entry.Node == node || !_visibility.WasHiddenWithin(node, shard, presence.Node, within + HoldChecker.HoldOfLost(presence)))
+
+        // A lease is no orphan any more once its holder's replica is shown again.
+        var isShown = node.Shards[shard].Core.Set.Replicas.Get(presence.Replica) is { Visibility.IsAllShown: true };
+        var hold = isShown ? presence.LeaveGrace : HoldChecker.HoldOfLost(presence);
+        if (entry.Node == node || !_visibility.WasHiddenWithin(node, shard, presence.Node, within + hold))
         {
             throw Violation($"{presence} {what}, but its owner has not ended it, and its node was not reported as down");
         }

@@ -80,10 +80,7 @@ internal sealed class ResurrectionChecker : Checker
         var endedRefs = _endedRefs[(node.ProcessId, shard)];
         foreach (var change in batch.AllDiffs.SelectMany(diff => diff.Events))
         {
-            if (
-                change.Kind != PresenceEventKind.Left
-                && (endedRefs.Contains(NameOf(change.Presence, node)) || HasFirstHolderEnded(change.Presence))
-            )
+            if (change.Kind != PresenceEventKind.Left && HasEnded(change.Presence))
             {
                 throw Violation($"{change.Presence} is shown again on {node}, which has already reported its leave");
             }
@@ -92,8 +89,13 @@ internal sealed class ResurrectionChecker : Checker
             {
                 endedRefs.Add(gone.Ref);
                 endedRefs.Add(NameOf(gone, node));
+                if (gone.Term > 1 && node.Cluster.Truth.Find(gone) is { WasEndedByCall: true })
+                    endedRefs.Add(NameOfAdoption(gone));
             }
         }
+
+        bool HasEnded(Presence presence) =>
+            endedRefs.Contains(NameOf(presence, node)) || endedRefs.Contains(NameOfAdoption(presence)) || HasFirstHolderEnded(presence);
 
         // An adopter may have missed the end. Its copy is another presence with the same ref, which must not come back either.
         bool HasFirstHolderEnded(Presence presence) => endedRefs.Contains(presence.Ref) && !node.Cluster.Truth.WasAdopted(presence.Ref);
@@ -102,6 +104,10 @@ internal sealed class ResurrectionChecker : Checker
     // A node that loses the same holder twice can adopt its lease twice, with the same term.
     private static string NameOf(Presence presence, SimulatedNode node) =>
         $"{presence.Ref} {presence.Term} {presence.Node.Incarnation.ProcessId} {node.Cluster.Truth.Find(presence)?.Presence.Dot}";
+
+    // Both of those adoptions have this name. The second is wrong if a call has ended the first copy.
+    private static string NameOfAdoption(Presence presence) =>
+        $"{presence.Ref} {presence.Term} {presence.Node.Incarnation.ProcessId} renewed {presence.Stamps.Renewal.Ticks}";
 
     // A node keeps a limited number of removal records. Drop those that it has evicted.
     private void ForgetOldest(SimulatedNode node)

@@ -89,6 +89,7 @@ internal sealed class Truth
 
                 break;
             case TrackStatus.Untracked:
+                EntryOf(node, operation.Id)?.WasEndedByCall = operation is WriteOperation.EndLease or WriteOperation.Untrack;
                 Ended(node, operation.Id);
                 break;
         }
@@ -183,6 +184,9 @@ internal sealed class TruthEntry(SimulatedNode node, Presence presence)
 
     /// <summary>Whether the owner's node has ended it, or given the presence another ref.</summary>
     public bool HasEnded { get; set; }
+
+    /// <summary>Whether an untrack or a removal has ended it. Readers cannot tell that from yielding to an invisible copy.</summary>
+    public bool WasEndedByCall { get; set; }
 
     /// <summary>Whether the owner is gone, so that the presence stays for at most its leave grace.</summary>
     public bool IsDisconnected { get; set; }
