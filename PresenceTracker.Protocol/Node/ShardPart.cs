@@ -355,6 +355,10 @@ internal sealed class ShardPart(ShardIdentity identity, ReplicationOptions optio
             case ReplicationEffect.LogLeaseEnds(var ends):
                 context.Tell(Part.Leases, new RemovalInput.EndsMissed(ends));
                 break;
+            case ReplicationEffect.ForwardLeaseCall(var holder, var call):
+                var step = new WriteStep.AtHolders([(0, holder, call)]);
+                context.Tell(Part.Leases, new ForwardedStep(step, IsAwaited: () => true, Complete: () => { }, Reject: _ => { }));
+                break;
             case ReplicationEffect.ScheduleTimer(var timer, var after) when after <= TimeSpan.Zero:
                 context.Tell(Part.Shard0 + identity.Shard, new ReplicationInput.TimerFired(timer));
                 break;

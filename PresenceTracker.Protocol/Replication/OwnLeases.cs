@@ -23,6 +23,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
 
     private readonly LookupTable<PresenceId, HeldLease> _held = new();
     private readonly List<PresenceId> _contested = [];
+    private readonly MisdirectedUpdates _misdirected = new(set);
     private MonotonicTime? _adoptedAt;
 
     /// <summary>Null unless the node is stopping.</summary>
@@ -299,6 +300,10 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
             ends.Log(ended);
         UnlistOrphans(ended, end.Text);
 
+        var metaWrittenAt = StampsOf(end.Id).Meta;
+        if (own is not null && metaWrittenAt > ended.At)
+            _misdirected.Add(ended, own.Meta, metaWrittenAt, now);
+
         // The user was last seen when the lease ended on the other node.
         if (own is not null && arrival - ended.At > LateEnd)
             silentOwners.Add(end.Id, now + (ended.At - arrival));
@@ -350,6 +355,7 @@ internal sealed class OwnLeases(PresenceSet set, SilentOwners silentOwners, Repe
         if (_contested.Count > 0)
             effects.Add(new ReplicationEffect.ReclaimLeases([.. _contested.Distinct()]));
         _contested.Clear();
+        _misdirected.BatchCompleted(batch, Now, effects);
     }
 
     private static TimeSpan PublishedDurationOf(HeldLease held) =>

@@ -42,6 +42,9 @@ internal closed record ReplicationEffect : IPartMessage
     /// <summary>Put these ends into the log of commands, because another node has a copy that has missed them.</summary>
     internal sealed record LogLeaseEnds(ImmutableArray<LeaseEnd> Ends) : ReplicationEffect;
 
+    /// <summary>Send this call to the holder of a lease. No caller waits for it.</summary>
+    internal sealed record ForwardLeaseCall(NodeId Holder, LeaseCall Call) : ReplicationEffect;
+
     /// <summary>Write a <see cref="WriteOperation.Reclaim"/> for each of these local leases.</summary>
     internal sealed record ReclaimLeases(ImmutableArray<PresenceId> Ids) : ReplicationEffect;
 

@@ -16,6 +16,9 @@ public sealed class LeaseOrderSimulationTests
     [Fact]
     public void An_end_that_follows_a_write_within_the_clock_error_can_be_ordered_before_it() => AssertPasses(seed: 982);
 
+    [Fact]
+    public void An_update_at_a_holder_that_has_missed_an_end_reaches_the_lease_that_was_tracked_again() => AssertPasses(seed: 284);
+
     private static void AssertPasses(ulong seed)
     {
         var report = LeaseOrderSimulation.Run(seed);

@@ -90,6 +90,28 @@ public sealed class LeaseConflictTests
         Assert.Equal(Lease, effects.OfType<ReplicationEffect.LogLeaseEnds>().Single().Ends.Single().Id);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Update_after_a_missed_end_is_forwarded_only_to_a_lease_that_was_tracked_again_before_it(bool isTrackedBefore)
+    {
+        Write(Track(Meta.Empty));
+        var (endedAt, beforeUpdate) = (_core.Clock.Next(), _core.Clock.Next());
+        var updated = Write(new WriteOperation.Update(Lease, "updated", Own));
+        Write(new WriteOperation.EndLease(Lease) { NotAfter = endedAt });
+
+        var effects = ReceiveCopy(LeaseStamps.All(isTrackedBefore ? beforeUpdate : _core.Clock.Next()));
+
+        var forwarded = effects.OfType<ReplicationEffect.ForwardLeaseCall>().ToList();
+        Assert.Equal(isTrackedBefore ? 1 : 0, forwarded.Count);
+        foreach (var (holder, call) in forwarded)
+        {
+            Assert.Equal(Other, holder);
+            Assert.Equal(updated.Lease!.Stamps.Meta, call.NotAfter!.Value);
+            Assert.Equal($"{Own}", $"{Assert.IsType<LeaseCall.Update>(call).Meta}");
+        }
+    }
+
     [Fact]
     public void Change_of_visibility_does_not_take_an_ended_lease_over_from_a_silent_holder()
     {
