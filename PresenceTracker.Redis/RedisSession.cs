@@ -18,6 +18,9 @@ internal sealed class RedisSession : IDisposable
     private readonly ISubscriber _subscriber;
     private readonly RedisClusterMonitor _cluster;
     private readonly string _prefix;
+
+    // Includes the connection's own prefix, which StackExchange.Redis 4 does not add to a channel in a raw command.
+    private readonly string _fullPrefix;
     private readonly string _self;
     private readonly Action<RedisChannel, RedisValue> _onShared;
     private volatile IServer? _server;
@@ -43,6 +46,7 @@ internal sealed class RedisSession : IDisposable
 
         // Redis shares channels between its databases, but operators expect a database number to separate their environments.
         _prefix = $"presence:{{{cluster}}}:{connection.GetDatabase().Database}:";
+        _fullPrefix = ChannelPrefixOf(connection) + _prefix;
     }
 
     /// <summary>Whether the connection has closed. The library may have reopened it since, perhaps to another server.</summary>
@@ -68,7 +72,7 @@ internal sealed class RedisSession : IDisposable
     /// <param name="node">The host of the receiver, or <see cref="AllNodes"/>.</param>
     public Task PublishAsync(string node, byte[] message, CommandFlags flags = CommandFlags.None) =>
         _server is { } server
-            ? server.ExecuteAsync("PUBLISH", [ChannelOf(node), (RedisValue)message], flags)
+            ? server.ExecuteAsync("PUBLISH", [_fullPrefix + node, (RedisValue)message], flags)
             : _subscriber.PublishAsync(ChannelOf(node), message, flags | OnPrimary);
 
     /// <summary>
@@ -133,6 +137,14 @@ internal sealed class RedisSession : IDisposable
         // Even a failed subscription stays registered with the connection. Another node may use the shared channel on it.
         Unsubscribe(_self, handler: null);
         Unsubscribe(AllNodes, _onShared);
+    }
+
+    // ConfigurationOptions.Parse could fail on another setting, such as a password with a comma.
+    private static string ChannelPrefixOf(IConnectionMultiplexer connection)
+    {
+        const string Setting = "channelPrefix=";
+        var found = connection.Configuration.Split(',').LastOrDefault(part => part.StartsWith(Setting, StringComparison.Ordinal));
+        return found is null ? "" : found[Setting.Length..];
     }
 
     private void Unsubscribe(string node, Action<RedisChannel, RedisValue>? handler)
