@@ -17,7 +17,7 @@ namespace PresenceTracker;
 /// </summary>
 /// <remarks>
 /// One caller's writes to a key in a topic apply in call order, awaited or not, and also while the node starts. Calls for a lease that
-/// another node holds are exempt.
+/// another node holds are exempt. While a starting node receives the cluster's state, writes to leases wait for it, and others do not.
 /// <para>About 1 second after a host's <c>ApplicationStopping</c>, other nodes stop listing this node's presences. Tracking or updating one
 /// for a connection or an actor then throws <see cref="TrackerStoppedException"/>, inside an <see cref="OperationCanceledException"/> if
 /// the call has a token. A write with a lease succeeds until the host's requests and services have stopped.</para>
@@ -44,8 +44,10 @@ public sealed partial class Tracker
         _supervisor = supervisor;
         _shards = runtime.Calls;
         Protection = runtime.Settings.OverloadProtection ? runtime.Load : ProcessLoad.Unsampled(runtime.SystemClock);
-        _earlyMessages = new StartupQueue(runtime.Shards, runtime.Settings.MessageSendQueueBytesMax, () =>
-            runtime.ReportRejected(runtime.Messages.QueueFull())
+        _earlyMessages = new StartupQueue(
+            () => runtime.Shards,
+            runtime.Settings.MessageSendQueueBytesMax,
+            () => runtime.ReportRejected(runtime.Messages.QueueFull())
         );
         _connectionLost = ConnectionLost;
         _leases = new LeaseForwarding(runtime, _shards);
@@ -208,7 +210,10 @@ public sealed partial class Tracker
     /// topic subscriptions hold their diffs. With a <c>FakeTimeProvider</c>, call it before you advance the clock, so that leases and leave
     /// graces have started, and again before you assert.
     /// </summary>
-    /// <remarks>It does not wait for other nodes, clients, view subscriptions or event handlers. A busy node may never be idle.</remarks>
+    /// <remarks>
+    /// It does not wait for other nodes, clients, view subscriptions or event handlers, except that an earlier lease write on a starting
+    /// node waits for the cluster's state. A busy node may never be idle.
+    /// </remarks>
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
     public async Task WaitForIdleAsync(CancellationToken cancellationToken = default)
     {

@@ -40,6 +40,8 @@ internal sealed class GossipCore
         _requests = new ContextRequests(_state, _sync);
     }
 
+    public bool IsSynced => _sync.IsSynced;
+
     /// <inheritdoc cref="SyncRule.IsWaitingForPeers"/>
     public bool IsWaitingForPeers => _sync.IsWaitingForPeers;
 
@@ -47,6 +49,9 @@ internal sealed class GossipCore
     public long Rounds => _rounds.Count;
 
     internal bool HasPeers => _state.Peers.Count > 0;
+
+    /// <inheritdoc cref="SyncRule.CanSyncWith"/>
+    public bool CanSyncWith(NodeId node) => _sync.CanSyncWith(node);
 
     /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The caller must execute them in order.</summary>
     /// <param name="now">Must not be earlier than in a previous call.</param>

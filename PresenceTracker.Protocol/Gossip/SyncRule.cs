@@ -54,6 +54,9 @@ internal sealed class SyncRule(GossipState state)
         _aloneSince = now;
     }
 
+    /// <summary>Whether a live node can complete this node's sync. While this node waits for peers, another unsynced one cannot.</summary>
+    public bool CanSyncWith(NodeId node) => !IsWaitingForPeers || state.Peers.Get(node)?.SyncState != PeerSyncState.Syncing;
+
     /// <summary>Remembers a sent root hash, to distinguish its response from responses to an earlier process at this address.</summary>
     public void RecordSentRoot(ulong root)
     {

@@ -8,12 +8,13 @@ namespace PresenceTracker.Protocol.Leases;
 /// a change of visibility finds no lease there, this node catches up with its peers, because one may have just tracked it.
 /// </summary>
 /// <param name="results">Receives the results in the order of the operations.</param>
-internal sealed class OwnerWrite(WriteSteps node, IReadOnlyList<WriteOperation> operations, TrackResult?[] results)
+/// <param name="began">When the call began, if it has waited since then.</param>
+internal sealed class OwnerWrite(WriteSteps node, IReadOnlyList<WriteOperation> operations, TrackResult?[] results, LeaseStamp? began)
 {
     private static readonly TrackResult Unanswered = new(TrackStatus.Unanswered, null);
 
     private readonly SortedSet<(int Index, NodeId Holder)> _asked = [];
-    private LeaseStamp? _began;
+    private LeaseStamp? _began = began;
 
     // The ends that have found no local copy, and so are not remembered yet.
     private List<int>? _endsElsewhere;

@@ -21,8 +21,16 @@ internal sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnum
 
     /// <summary>Yields the steps of a write. See <see cref="OwnerWrite"/>.</summary>
     /// <param name="results">Receives the results in the order of the operations.</param>
-    public IEnumerable<WriteStep> Write(IReadOnlyList<WriteOperation> operations, TrackResult?[] results) =>
-        new OwnerWrite(this, operations, results).Steps();
+    /// <param name="began">When the call began, if it has waited since then.</param>
+    public IEnumerable<WriteStep> Write(IReadOnlyList<WriteOperation> operations, TrackResult?[] results, LeaseStamp? began = null) =>
+        new OwnerWrite(this, operations, results, began).Steps();
+
+    /// <summary>Whether this node lists the presence, and only other nodes hold it.</summary>
+    public bool IsHeldElsewhere(PresenceId id)
+    {
+        var copies = listed(id).ToList();
+        return copies.Count > 0 && !copies.Exists(copy => IsSelf(copy.Node));
+    }
 
     /// <summary>Asks the holders of the presences, including this node, to remove or refresh them, regardless of their owner.</summary>
     /// <param name="presences">The presences as readers of this node see them.</param>

@@ -362,8 +362,6 @@ public sealed class LeaseAdoptionTests : LeaseClusterTest
         Assert.All(Nodes, node => Assert.Equal(a.Self, Assert.Single(node.GetByKey("renewed")).Node));
     }
 
-    private static string PortOf(Tracker node) => $"\nakka.remote.memory.port = {node.Self.Address.Split(':')[^1]}\n";
-
     private static List<string> Describe(Tracker node) =>
         [
             .. node.List(Room)
@@ -371,20 +369,6 @@ public sealed class LeaseAdoptionTests : LeaseClusterTest
                 .Select(one => $"{one.Key} {one.Ref} {one.Meta} {one.IsInvisible} {one.SinceUnixSeconds}")
                 .Order(),
         ];
-
-    /// <summary>Unlike a kill, this takes no virtual time, so the peers have not detected it yet.</summary>
-    private Task CrashAsync(Tracker node)
-    {
-        Nodes.Remove(node);
-        return InMemoryTransport.Of(node).Shutdown();
-    }
-
-    private Tracker JoinNode(string hocon)
-    {
-        var node = StartNode(options => Nodes.ForEach(seed => options.Seeds.Add(seed.Self.Address)), hocon).Tracker;
-        Nodes.Add(node);
-        return node;
-    }
 
     private async Task<ConcurrentQueue<PresenceEvent>> RecordAsync(Tracker node)
     {

@@ -55,6 +55,29 @@ public abstract class LeaseClusterTest : VirtualNodesTest
         await Time.RunAsync(node.LeaveAsync());
     }
 
+    /// <summary>Unlike a kill, this takes no virtual time, so the peers have not detected it yet.</summary>
+    private protected Task CrashAsync(Tracker node)
+    {
+        Nodes.Remove(node);
+        return InMemoryTransport.Of(node).Shutdown();
+    }
+
+    /// <summary>Returns the setting that gives a new node the address of this one.</summary>
+    private protected static string PortOf(Tracker node) => $"\nakka.remote.memory.port = {node.Self.Address.Split(':')[^1]}\n";
+
+    /// <summary>Starts a node whose seeds are the running nodes, and does not wait until it is ready.</summary>
+    /// <param name="hasDeadSeed">Adds a seed that never responds, so that the shards start only after 2 s.</param>
+    private protected Tracker JoinNode(string hocon = "", bool hasDeadSeed = false)
+    {
+        var seeds = Nodes.ConvertAll(seed => seed.Self.Address);
+        if (hasDeadSeed)
+            seeds.Add(InMemoryTransport.AddressOf(InMemoryTransport.ReservePort()));
+
+        var node = StartNode(options => seeds.ForEach(options.Seeds.Add), hocon).Tracker;
+        Nodes.Add(node);
+        return node;
+    }
+
     /// <summary>Fails if the call takes longer than the limit.</summary>
     private protected async Task<T> WithinAsync<T>(TimeSpan limit, Task<T> call)
     {

@@ -162,6 +162,24 @@ public sealed class WaitForPeersTests : VirtualNodesTest
         Assert.True((await WatchAsync(app)).Shows("watcher"));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Nodes_that_wait_for_peers_accept_the_leases_of_their_application(int count)
+    {
+        _found = [Gone];
+        var nodes = StartSeveral(count);
+        _found = [Gone, .. nodes.Select(node => node.Self.Address)];
+
+        var early = nodes[0].TrackAsync(Room, "ann", LongLease);
+        await AssertWaitsForAsync(Gone, nodes);
+        Assert.True(early.IsCompletedSuccessfully);
+        Assert.Equal(count, nodes[0].Nodes.Count);
+
+        var late = nodes[0].TrackAsync(Room, "bob", LongLease);
+        Assert.InRange(await Time.UntilAsync(() => late.IsCompletedSuccessfully), TimeSpan.Zero, Seconds(1));
+    }
+
     private async Task AssertWaitsForAsync(string cause, params Tracker[] nodes)
     {
         await Time.AdvanceAsync(LongWait);

@@ -54,6 +54,8 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerAct
         if (ValidateMessageType(message))
             _part.Receive(message, this);
         Runtime.Gossip.Publish(_part.Core, Now);
+        if (!_part.Core.IsSynced)
+            UpdateSyncWait();
         Runtime.PeerWait.IsWaiting = _part.Core.IsWaitingForPeers;
     }
 
@@ -76,6 +78,16 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerAct
                 base.Execute(effect);
                 break;
         }
+    }
+
+    // Uses the directory, because the core learns of the first peers only after the shards have started.
+    private void UpdateSyncWait()
+    {
+        var peers = Runtime.Directory.LiveNodeEffects.Select(up => up.Node.Node);
+        if (peers.Any(_part.Core.CanSyncWith))
+            Runtime.SyncWait.Begin();
+        else
+            Runtime.SyncWait.Abandon();
     }
 
     private void WatchBacklog()

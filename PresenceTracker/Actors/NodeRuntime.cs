@@ -46,6 +46,7 @@ internal sealed class NodeRuntime : INodeContext
         Lifecycle = new NodeLifecycle(systemClock);
         Ports = new PeerPorts(systemClock);
         PeerWait = new PeerWait(settings.ExpectsPeers);
+        SyncWait = new SyncWait(Lifecycle.Synced);
         LastSeen = new LastSeenTimes(this, settings.LastSeenRetention, store);
         Refs = new RefSource(startedAs.Incarnation.ProcessId);
         Views = [.. Enumerable.Range(0, settings.ShardCount).Select(_ => new ShardView(LastSeen))];
@@ -131,6 +132,8 @@ internal sealed class NodeRuntime : INodeContext
     public GossipView Gossip { get; } = new();
 
     public PeerWait PeerWait { get; }
+
+    public SyncWait SyncWait { get; }
 
     /// <inheritdoc cref="MembershipOptions.DefaultPort"/>
     public DefaultPortOptions? DefaultPort { get; init; }

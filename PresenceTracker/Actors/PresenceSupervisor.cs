@@ -83,6 +83,9 @@ internal sealed class PresenceSupervisor(NodeRuntime runtime, ImmutableArray<IDi
         switch (effect)
         {
             case CoordinatorEffect.StartParts(var self, var shards): // These need the node's id, which the handshake has now confirmed.
+                // The heartbeat actor updates the wait from now on, but the first writes can come before its first message.
+                if (Runtime.Directory.LiveNodeEffects.Any())
+                    Runtime.SyncWait.Begin();
                 Runtime[Part.Heartbeat] = Start(() => new HeartbeatActor(Runtime, self), "heartbeat");
                 Runtime[Part.Overlay] = Start(() => new OverlayActor(Runtime, self), "overlay");
                 _shards = [.. shards.Select(shard => Start(ShardActor.PropsOf(Runtime, shard), $"shard-{shard.Shard}"))];

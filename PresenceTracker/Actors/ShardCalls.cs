@@ -8,8 +8,9 @@ namespace PresenceTracker.Actors;
 
 /// <summary>Sends requests to the node's shards (actors that each store some topics). Fails them if the node stops. Thread-safe.</summary>
 /// <remarks>
-/// A shard's mailbox keeps the call order. On its way there, a write can wait in two queues that keep it too: for the node to start, and
-/// then for a <see cref="FunctionUpdate"/> of its key. So no method may await anything before it has sent or queued its write.
+/// A shard's mailbox keeps the call order. On its way there, a write can wait in three queues that keep it too: for the shards to start,
+/// in the <see cref="LeaseQueue"/>, and then for a <see cref="FunctionUpdate"/> of its key. So no method may await anything before it has
+/// sent or queued its write.
 /// </remarks>
 internal sealed class ShardCalls(NodeRuntime runtime)
 {
@@ -18,8 +19,15 @@ internal sealed class ShardCalls(NodeRuntime runtime)
 
     private const int WaitingCallsMax = 100_000;
 
-    private readonly StartupQueue _startup = new(runtime.Shards, WaitingCallsMax, () => Reject(runtime, "the node to start"));
+    private readonly StartupQueue _startup = new(() => runtime.Shards, WaitingCallsMax, () => Reject(runtime, "the node to start"));
     private readonly KeyQueues _keys = new(WaitingCallsMax, () => Reject(runtime, "update functions"));
+
+    /// <summary>Whether the shards have started, and no earlier call still waits for that.</summary>
+    public bool HasStarted => _startup.IsOpen;
+
+    /// <summary>Holds writes to leases during a <see cref="SyncWait"/>. Use it only after the wait for the shards.</summary>
+    public StartupQueue LeaseQueue { get; } =
+        new(() => runtime.SyncWait.Ended, WaitingCallsMax, () => Reject(runtime, "the node to start"));
 
     /// <summary>Builds a track operation. The request's leave grace (how long it outlives a lost connection) must be filled in.</summary>
     public WriteOperation TrackOf(TrackRequest request, bool orUpdate)
@@ -45,16 +53,18 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         };
     }
 
-    // Not async, so that the caller awaits the shard's answer directly.
-    public Task<TrackResult> WriteAsync(WriteOperation operation, CancellationToken cancellationToken)
+    /// <param name="hasWaited">Whether the call has already waited for the shards. A second wait would let later calls overtake it.</param>
+    public Task<TrackResult> WriteAsync(WriteOperation operation, CancellationToken cancellationToken, bool hasWaited = false)
     {
+        // Not async, so that the caller awaits the shard's answer directly.
         if (cancellationToken.IsCancellationRequested)
             return Task.FromCanceled<TrackResult>(cancellationToken);
         if (WithdrawnWrites.Rejects(runtime, operation))
             return WithdrawnWrites.FailAsync<TrackResult>(cancellationToken);
 
+        var mustWait = !hasWaited && !_startup.IsOpen;
         var written =
-            !_startup.IsOpen ? WriteWhenStartedAsync(operation)
+            mustWait ? WriteWhenStartedAsync(operation)
             : _keys.HasLocks ? WriteWhenUnlockedAsync(operation)
             : SendAsync(operation, mayLendThread: true);
         return written.WaitAsync(cancellationToken);
@@ -62,14 +72,25 @@ internal sealed class ShardCalls(NodeRuntime runtime)
 
     /// <summary>Sends each shard the operations for its topics, in batches.</summary>
     /// <returns>The results in the order of the operations. If several shards fail, the caller gets the lowest shard's error.</returns>
-    public Task<IReadOnlyList<TrackResult>> WriteAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken) =>
-        runtime.Lifecycle.Withdrawn.IsCompleted && operations.Any(operation => WithdrawnWrites.Rejects(runtime, operation))
-            ? WithdrawnWrites.FailAsync<IReadOnlyList<TrackResult>>(cancellationToken)
-            : RunWhenStartedAsync(
-                () => _keys.SendTogetherAsync(operations.Select(operation => operation.Id), () => WriteBatchesAsync(operations)),
-                operations.Select(operation => operation.Id.Owner),
-                cancellationToken
-            );
+    /// <param name="hasWaited">Whether the call has already waited for the shards.</param>
+    public Task<IReadOnlyList<TrackResult>> WriteAsync(
+        IReadOnlyList<WriteOperation> operations,
+        CancellationToken cancellationToken,
+        bool hasWaited = false
+    )
+    {
+        if (runtime.Lifecycle.Withdrawn.IsCompleted && operations.Any(operation => WithdrawnWrites.Rejects(runtime, operation)))
+            return WithdrawnWrites.FailAsync<IReadOnlyList<TrackResult>>(cancellationToken);
+        if (cancellationToken.IsCancellationRequested)
+            return Task.FromCanceled<IReadOnlyList<TrackResult>>(cancellationToken);
+        if (hasWaited)
+            return SendAllAsync().WaitAsync(cancellationToken);
+
+        return RunWhenStartedAsync(SendAllAsync, operations.Select(operation => operation.Id.Owner), cancellationToken);
+
+        Task<IReadOnlyList<TrackResult>> SendAllAsync() =>
+            _keys.SendTogetherAsync(operations.Select(operation => operation.Id), () => WriteBatchesAsync(operations));
+    }
 
     public Task<TrackResult> UpdateAsync(PresenceId id, Func<Meta, Meta> function, CancellationToken cancellationToken)
     {
@@ -78,10 +99,11 @@ internal sealed class ShardCalls(NodeRuntime runtime)
 
         // Usually the listed meta is current, and the function runs only here, on the caller's thread and without a lock.
         var update = new FunctionUpdate(runtime, id, function, cancellationToken);
-        var isComputed = !cancellationToken.IsCancellationRequested && _startup.IsOpen && !_keys.HasWritesOf(id) && update.TryCompute();
-        return RunWhenStartedAsync(
+        var mustWait = !_startup.IsOpen || NeedsLeaseQueue(id.Owner) || _keys.HasWritesOf(id);
+        var isComputed = !cancellationToken.IsCancellationRequested && !mustWait && update.TryCompute();
+        return RunAfterWritesOfAsync(
+            id.Owner,
             () => update.ApplyAsync(_keys, write => SendAsync(write, mayLendThread: isComputed)),
-            [],
             cancellationToken
         );
     }
@@ -89,7 +111,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     /// <summary>Ends the owner's presences, including those that earlier calls have yet to track.</summary>
     /// <returns>How many presences were ended.</returns>
     public Task<int> UntrackOwnerAsync(Owner owner, CancellationToken cancellationToken) =>
-        RunWhenStartedAsync(() => TellOwnerGoneAsync(owner.Id, silence: null, extraGrace: default), [], cancellationToken);
+        RunAfterWritesOfAsync(owner.Id, () => TellOwnerGoneAsync(owner.Id, silence: null, extraGrace: default), cancellationToken);
 
     /// <summary>Completes when the leave grace of each of the connection's presences has started. Those without one have ended.</summary>
     public async Task ConnectionLostAsync(string connectionId, TimeSpan silence, TimeSpan extraGrace, CancellationToken cancellationToken)
@@ -109,7 +131,18 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     public async Task FlushAsync(CancellationToken cancellationToken)
     {
         await GetShardsAsync(cancellationToken).ConfigureAwait(false);
+        await LeaseQueue.FlushAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
         await _keys.FlushAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Completes when reads show all earlier writes to this node's shards.</summary>
+    public async Task WaitUntilAppliedAsync()
+    {
+        await FlushAsync(CancellationToken.None).ConfigureAwait(false);
+
+        // A shard answers an empty batch after it has applied the earlier ones.
+        var shards = await runtime.Shards.ConfigureAwait(false);
+        await Task.WhenAll(shards.Select(shard => new ShardCall<bool>([], _ => true).AskAsync(shard, runtime))).ConfigureAwait(false);
     }
 
     /// <inheritdoc cref="ReplicationInput.ClientsWaiting"/>
@@ -132,13 +165,21 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         return shards;
     }
 
-    private static Exception Reject(NodeRuntime runtime, string awaited) =>
-        runtime.ReportRejected(RequestFaults.TooManyWaiting(WaitingCallsMax, awaited));
-
-    private Task<T> RunWhenStartedAsync<T>(Func<Task<T>> call, IEnumerable<string> owners, CancellationToken cancellationToken) =>
+    /// <summary>Starts the call once the shards run, in call order. The token cancels only the wait.</summary>
+    /// <param name="owners">The owners that the call writes for.</param>
+    public Task<T> RunWhenStartedAsync<T>(Func<Task<T>> call, IEnumerable<string> owners, CancellationToken cancellationToken) =>
         cancellationToken.IsCancellationRequested
             ? Task.FromCanceled<T>(cancellationToken)
             : (_startup.IsOpen ? call() : _startup.Enqueue(call, owners: owners)).WaitAsync(cancellationToken);
+
+    private static Exception Reject(NodeRuntime runtime, string awaited) =>
+        runtime.ReportRejected(RequestFaults.TooManyWaiting(WaitingCallsMax, awaited));
+
+    private bool NeedsLeaseQueue(string owner) => !LeaseQueue.IsOpen && Owner.LeaseOwner.IsId(owner);
+
+    // The call needs no other node, but must not overtake the owner's writes that wait for one.
+    private Task<T> RunAfterWritesOfAsync<T>(string owner, Func<Task<T>> call, CancellationToken cancellationToken) =>
+        RunWhenStartedAsync(() => NeedsLeaseQueue(owner) ? LeaseQueue.Enqueue(call) : call(), [], cancellationToken);
 
     private Task<TrackResult> WriteWhenStartedAsync(WriteOperation operation) =>
         _startup.Enqueue(() => WriteWhenUnlockedAsync(operation), owners: [operation.Id.Owner]);

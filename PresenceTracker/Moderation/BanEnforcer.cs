@@ -25,6 +25,10 @@ internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger 
         if (await Task.WhenAny(runtime.Bans.Loaded.Task, runtime.Terminated).ConfigureAwait(false) == runtime.Terminated)
             return;
 
+        // Lease writes have waited for the sync, like the bans. A banned user's lease must be listed before it can be removed.
+        if (runtime.Bans.Registers.Any())
+            await runtime.Calls.WaitUntilAppliedAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
         foreach (var (banKey, value) in runtime.Bans.Registers)
         {
             if (BanView.InForce(banKey, value, runtime.Clock) is not { } ban)

@@ -4,10 +4,10 @@ namespace PresenceTracker.Threading;
 /// Keeps the calls that a node gets before it has started, and then starts them in call order. Calls that each awaited the start would
 /// resume in any order. Thread-safe.
 /// </summary>
-/// <param name="started">If it fails, the calls start too, and find that the node has stopped.</param>
+/// <param name="started">Returns the task to wait for. If it fails, the calls start too, and find that the node has stopped.</param>
 /// <param name="costMax">The total cost of the waiting calls from which further calls are rejected.</param>
 /// <param name="reject">Returns the error for a rejected call.</param>
-internal sealed class StartupQueue(Task started, long costMax, Func<Exception> reject)
+internal sealed class StartupQueue(Func<Task> started, long costMax, Func<Exception> reject)
 {
     private readonly Lock _gate = new();
     private Queue<(Action Start, int Cost)> _waiting = [];
@@ -16,7 +16,7 @@ internal sealed class StartupQueue(Task started, long costMax, Func<Exception> r
     private volatile bool _hasCalls;
 
     /// <summary>Whether a call can bypass the queue without overtaking an earlier one.</summary>
-    public bool IsOpen => started.IsCompleted && !_hasCalls;
+    public bool IsOpen => started().IsCompleted && !_hasCalls;
 
     /// <param name="owners">The owners that the call writes for: see <see cref="EnqueueCleanup"/>.</param>
     public Task<T> Enqueue<T>(Func<Task<T>> call, int cost = 1, IEnumerable<string>? owners = null)
@@ -40,7 +40,7 @@ internal sealed class StartupQueue(Task started, long costMax, Func<Exception> r
     public Task EnqueueCleanup<T>(string owner, Func<Task<T>> call)
     {
         lock (_gate)
-            return _owners.Remove(owner) || started.IsCompleted ? Add(call, cost: 0) : Task.CompletedTask;
+            return _owners.Remove(owner) || started().IsCompleted ? Add(call, cost: 0) : Task.CompletedTask;
     }
 
     /// <summary>Completes when the calls that are now in the queue have been started.</summary>
@@ -66,7 +66,7 @@ internal sealed class StartupQueue(Task started, long costMax, Func<Exception> r
 
     private async Task DrainAsync()
     {
-        await started.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        await started().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
 
         // Outside the lock, because a message runs the application's handlers.
         while (TakeNext() is { } start)
