@@ -60,9 +60,7 @@ internal static class NodeStartup
 
     private static IActorRef StartActors(ExtendedActorSystem system, NodeRuntime runtime)
     {
-        var discoveries = runtime.Ports.Link is { } link
-            ? [new LinkDiscovery(link)]
-            : Discoveries.From(runtime.Settings, runtime.StartedAs.Address, system).ToImmutableArray();
+        var discoveries = CreateDiscoveries(system, runtime);
         var props = Props.Create(() => new PresenceSupervisor(runtime, discoveries)).WithDispatcher(PresenceConfig.Dispatcher);
         var supervisor = system.SystemActorOf(props, ActorPaths.RootName);
         // Report the nodes that Akka.Remote has blocked (quarantined), unless the system runs only the tracker and has no system messages.
@@ -73,6 +71,23 @@ internal static class NodeStartup
         }
 
         return supervisor;
+    }
+
+    private static ImmutableArray<IDiscovery> CreateDiscoveries(ExtendedActorSystem system, NodeRuntime runtime)
+    {
+        if (runtime.Ports.Link is { } link)
+            return [new LinkDiscovery(link)];
+
+        try
+        {
+            return [.. Discoveries.From(runtime.Settings, runtime.StartedAs.Address, system)];
+        }
+        catch
+        {
+            // There is no supervisor yet to do this, so the process would keep exporting the node's gauges.
+            runtime.Metrics.Dispose();
+            throw;
+        }
     }
 
     // The loops run on the thread pool, because the first caller may be an actor that stops later.
