@@ -5,7 +5,7 @@ using Xunit.Sdk;
 
 namespace PresenceTracker.Tests.Suites;
 
-/// <summary>Fails the tests of a class if one of them leaves a node running. Its timers would slow down all later tests.</summary>
+/// <summary>Fails a class if one of its tests leaves a node running, whose timers would slow down all later tests.</summary>
 /// <remarks>The attributes of xUnit 2 run before a test is disposed, so the check needs a runner.</remarks>
 public sealed class LeakCheckingFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
 {
@@ -46,10 +46,17 @@ public sealed class LeakCheckingFramework(IMessageSink diagnostics) : XunitTestF
             if (await nodes.FindRunningAsync(Expect.WaitTimeout) is not { } start)
                 return summary;
 
-            var leak = new XunitException($"A test has left a node running. Dispose the node that is started here:\n{start}");
-            messageBus.QueueMessage(new TestCollectionCleanupFailure(testCases, testCollection, leak));
-            summary.Failed++;
+            var message = $"A test of this class has left a node running. Dispose the node that is started here:\n{start}";
+            var failure = new Failure(DiagnosticMessageSink, testCases.First(), message);
+            summary.Aggregate(await base.RunTestCollectionAsync(messageBus, testCollection, [failure], cancellationTokenSource));
             return summary;
         }
+    }
+
+    // The test platform shows only the results of test cases that it has discovered, so this one takes the ID of a real one.
+    private sealed class Failure(IMessageSink diagnostics, IXunitTestCase real, string message)
+        : ExecutionErrorTestCase(diagnostics, TestMethodDisplay.ClassAndMethod, TestMethodDisplayOptions.None, real.TestMethod, message)
+    {
+        protected override string GetUniqueID() => real.UniqueID;
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using PresenceTracker.Hosting;
 
 namespace PresenceTracker.Tests.Suites;
 
@@ -38,7 +39,12 @@ internal sealed class StartedNodes
         if (instrument.Name != GaugeOfEveryNode || Current.Value is not { } started)
             return;
 
-        var node = new Node(new StackTrace(), new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        // A unit test can create these gauges without a node.
+        var start = new StackTrace();
+        if (!start.GetFrames().Any(frame => frame.GetMethod()?.DeclaringType == typeof(NodeStartup)))
+            return;
+
+        var node = new Node(start, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         started._nodes.Enqueue(node);
         listener.EnableMeasurementEvents(instrument, node);
     }
