@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using Xunit.Sdk;
 
@@ -54,6 +55,7 @@ public sealed class LeakCheckingFramework(IMessageSink diagnostics) : XunitTestF
     }
 
     // The test platform shows only the results of test cases that it has discovered, so this one takes the ID of a real one.
+    [SuppressMessage("Extensibility", "xUnit3001", Justification = "It is created after discovery, so it is never serialized.")]
     private sealed class Failure(IMessageSink diagnostics, IXunitTestCase real, string message)
         : ExecutionErrorTestCase(diagnostics, TestMethodDisplay.ClassAndMethod, TestMethodDisplayOptions.None, real.TestMethod, message)
     {
