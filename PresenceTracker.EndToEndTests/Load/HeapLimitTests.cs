@@ -120,9 +120,13 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
     private async Task LargestMessageAsync(ClientTransport transport, string topic, int count)
     {
         // Each starts to read at once, as a long-polling client must.
-        var clients = await ManyAsync(count, async _ =>
+        var clients = await ManyAsync(count, async n =>
         {
             var listener = await OpenWhenAdmittedAsync(transport, topic);
+
+            // The server closes a socket that is silent for 60 s, and a crowd can need longer to connect and to read.
+            if (transport == ClientTransport.Socket)
+                _ = listener.SendHeartbeatsAsync();
             return (Listener: listener, Reading: ReadAsync(listener));
         });
 

@@ -255,16 +255,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                     Array.Resize(ref _buffer, Math.Min(2 * _buffer.Length, FrameBytesMax + 1));
                 }
 
-                if (!_isClosing)
-                {
-                    _end.Restart(IdleTimeout);
-                    if (_isClosing)
-                    {
-                        // The line above may have overwritten the shorter timeout of a concurrent close, so restore it.
-                        _end.Restart(CloseTimeout);
-                    }
-                }
-
+                SetReceiveTimeout(IdleTimeout);
                 var receiving = socket.ReceiveAsync(_buffer.AsMemory(length), _end.Token);
                 _isWaitingForData = !receiving.IsCompleted;
                 if (_isWaitingForData)
@@ -293,6 +284,9 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                 }
                 else if (received.EndOfMessage)
                 {
+                    // The client is not silent while the server handles its frame, which can include a slow write.
+                    SetReceiveTimeout(Timeout.InfiniteTimeSpan);
+
                     // For an oversized message, only the header is valid. Later parts have overwritten the rest of the buffer.
                     var message = _buffer.AsMemory(0, skipped > 0 ? HeaderBytes : length);
                     return (message, IsBinary: received.MessageType == WebSocketMessageType.Binary, IsTruncated: skipped > 0);
@@ -306,6 +300,18 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
             Abort();
             return null;
         }
+    }
+
+    private void SetReceiveTimeout(TimeSpan timeout)
+    {
+        if (_isClosing)
+            return;
+
+        _end.Restart(timeout);
+
+        // The line above may have overwritten the shorter timeout of a concurrent close, so restore it.
+        if (_isClosing)
+            _end.Restart(CloseTimeout);
     }
 
     private ValueTask WatchForStallAsync(ValueTask write, long bytes = 0) => Outbox?.WatchForStallAsync(write, bytes) ?? write;

@@ -102,6 +102,21 @@ internal sealed class Listener : IDisposable
     public Task EchoAsync(string text) =>
         UsesHub ? CallAsync("IsOnline", (object)new[] { text }) : SendFrameAsync(["1", text, "phoenix", "heartbeat", new { }]);
 
+    /// <summary>Sends a heartbeat every 30 s, as phoenix.js does, until the connection ends.</summary>
+    public async Task SendHeartbeatsAsync()
+    {
+        using var interval = new PeriodicTimer(TimeSpan.FromSeconds(30));
+        try
+        {
+            while (await interval.WaitForNextTickAsync(_end.Token))
+                await EchoAsync("heartbeat");
+        }
+        catch (Exception ended) when (IsConnectionClosed(ended))
+        {
+            // The reader reports it.
+        }
+    }
+
     /// <summary>Whether the exception means that the server or the test has closed the connection.</summary>
     public static bool IsConnectionClosed(Exception failure) =>
         failure

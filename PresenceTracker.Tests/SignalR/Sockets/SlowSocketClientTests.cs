@@ -73,6 +73,25 @@ public sealed class SlowSocketClientTests
         );
     }
 
+    [Fact]
+    public async Task The_wait_for_a_slow_reply_does_not_count_as_the_clients_silence()
+    {
+        var (time, gate) = (new FakeTimeProvider(), new TaskCompletionSource());
+        await using var app = await HubApp.StartInMemoryAsync();
+        await using var slow = MemoryWebSocket.Open(app, isVersion1: false, time);
+        slow.Gate = gate.Task;
+        time.Advance(TimeSpan.FromSeconds(45));
+        slow.Receive("""[null,"first","phoenix","heartbeat",{}]""");
+        await slow.Sending.InTime();
+
+        time.Advance(TimeSpan.FromSeconds(20));
+        gate.SetResult();
+        slow.Receive("""[null,"second","phoenix","heartbeat",{}]""");
+
+        Assert.Contains("first", (await slow.SentAsync()).Text, StringComparison.Ordinal);
+        Assert.Contains("second", (await slow.SentAsync()).Text, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("phx_leave", "{}")]
     [InlineData("phx_join", """{"key":"__proto__"}""")]
